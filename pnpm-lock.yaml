@@ -2181,6 +2181,9 @@ importers:
       oxlint-tsgolint:
         specifier: 'catalog:'
         version: 7.0.2007
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.2.19
       turbo:
         specifier: 'catalog:'
         version: 2.11.11

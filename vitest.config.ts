@@ -49,7 +49,7 @@ export default {
     coverage: {
       provider: "v8",
       include: CORE_PACKAGES.map((name) => `packages/${name}/src/**`),
-      exclude: ["packages/*/src/index.ts"],
+      exclude: ["packages/*/src/{index,internal}.ts"],
       reporter: ["text", "json"],
       // The folder above has the test map of `pnpm mutants`, which must survive an interrupted run.
       reportsDirectory: "coverage/report",

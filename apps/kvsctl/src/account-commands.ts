@@ -1,5 +1,5 @@
 /** The commands `user`, `role` and `api-key`. */
-import { durationMsOf } from "@kvs/env";
+import { durationMsOf } from "@kvs/env/internal";
 import { type Command, InvalidArgumentError } from "commander";
 import type * as Accounts from "./commands/accounts.ts";
 import type { Invocation } from "./invocation.ts";

@@ -18,7 +18,7 @@ import {
   type IndexDefinition,
   encodeCatalogOptions,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /** A request ends at either limit. Small commits leave both servers free for their programs. */
 export const STEP_ITEMS = 1000;

@@ -7,16 +7,16 @@
  * If an application has the folder open as shared, its process answers instead.
  */
 import { type Environment, KvsError, isKvsError } from "@kvs/env";
-import { createNodeEnvironment, withoutLinks } from "@kvs/node";
+import { createNodeEnvironment, withoutLinks } from "@kvs/node/internal";
 import {
   type Database,
   type HostedDatabase,
   REQUEST_FORMATS,
   checkDatabaseName,
-} from "@kvs/protocol";
-import { openEngine } from "@kvs/query";
-import { type ServerOptions, type StoppedNode, findStoppedNode } from "@kvs/server";
-import { CLUSTER_DATABASE, CopyOnWriteDisk } from "@kvs/server/backup";
+} from "@kvs/protocol/internal";
+import { openEngine } from "@kvs/query/internal";
+import { type ServerOptions, type StoppedNode, findStoppedNode } from "@kvs/server/internal";
+import { CLUSTER_DATABASE, CopyOnWriteDisk } from "@kvs/server/backup/internal";
 import { encryptionOf, keysOf } from "./commands/encryption.ts";
 import { MEMORY_BYTES, openAlone, requireData } from "./commands/stopped-data.ts";
 import { type Guard, guardedDatabase } from "./guarded-database.ts";

@@ -5,12 +5,12 @@ import {
   isDocument,
   fromJsonOrText,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import type { Collection, CollectionDescription, Database, FindQuery } from "@kvs/protocol";
-import type { ImportTarget } from "@kvs/transfer";
+import type { ImportTarget } from "@kvs/transfer/internal";
 
-export { idAsText } from "@kvs/transfer";
+export { idAsText } from "@kvs/transfer/internal";
 
 /** A collection whose ids may be of any type. */
 export type Documents = Collection<object, DocumentValue>;

@@ -1,6 +1,6 @@
-import { UnfitValue } from "@kvs/codec";
-import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
-import { TransferFailure } from "@kvs/transfer";
+import { UnfitValue } from "@kvs/codec/internal";
+import { type KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
+import { TransferFailure } from "@kvs/transfer/internal";
 import { CommandFailure } from "./invocation.ts";
 
 /** What a person is told when a command fails: what happened, and what to do. */

@@ -1,7 +1,7 @@
 import { dirname, resolve } from "node:path";
-import type { ReadNotes } from "@kvs/codec";
+import type { ReadNotes } from "@kvs/codec/internal";
 import type { ClientOptions, ConnectedDatabase, CredentialOptions } from "@kvs/client";
-import { closestName, isKvsError } from "@kvs/env";
+import { closestName, isKvsError } from "@kvs/env/internal";
 import type { Consistency, Database } from "@kvs/protocol";
 import type { OfflineFlags } from "./commands/encryption.ts";
 import { Output } from "./output.ts";

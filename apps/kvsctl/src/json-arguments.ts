@@ -8,7 +8,7 @@ import {
   fromJson,
   isDocument,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { CommandFailure, callersPath, noteLosses, unreadable } from "./invocation.ts";
 
 /** A message quotes so much of what is wrong. A file may be long. */

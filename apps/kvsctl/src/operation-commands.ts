@@ -1,4 +1,4 @@
-import { durationMsOf } from "@kvs/env";
+import { durationMsOf } from "@kvs/env/internal";
 import { type Command, InvalidArgumentError } from "commander";
 import type { DiagnoseFlags } from "./commands/diagnose.ts";
 import type * as Commands from "./commands/operations.ts";

@@ -1,4 +1,10 @@
-import { type AnyDocument, type ExtendedJson, entriesOf, memberOf, toJson } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type ExtendedJson,
+  entriesOf,
+  memberOf,
+  toJson,
+} from "@kvs/codec/internal";
 
 /** A cell is cut to this many characters, or fewer where the terminal is narrow. */
 const CELL_CHARACTERS_MAX = 60;

@@ -25,7 +25,7 @@ import {
   addUpdateCommand,
 } from "./data-commands.ts";
 import type { DemoOptions } from "./demo/demo-cluster.ts";
-import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
+import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer/internal";
 import { addExamples } from "./examples.ts";
 import { addHelp, withHelpArgument } from "./help.ts";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";

@@ -1,5 +1,5 @@
 /** Parsers for durations and sizes on the command line. */
-import { durationMsOf } from "@kvs/env";
+import { durationMsOf } from "@kvs/env/internal";
 import { InvalidArgumentError } from "commander";
 
 const UNIT_MS = { milliseconds: 1, seconds: 1000, minutes: 60_000, days: 86_400_000 } as const;

@@ -1,9 +1,9 @@
 /** Reaches a folder that an application has open as shared, through the process that owns it. */
-import { toHex } from "@kvs/codec";
+import { toHex } from "@kvs/codec/internal";
 import { type Environment, isKvsError } from "@kvs/env";
-import { withoutLinks } from "@kvs/node";
-import { ExecutorDatabase, type HostedDatabase, checkDatabaseName } from "@kvs/protocol";
-import { identifyFile } from "@kvs/query";
+import { withoutLinks } from "@kvs/node/internal";
+import { ExecutorDatabase, type HostedDatabase, checkDatabaseName } from "@kvs/protocol/internal";
+import { identifyFile } from "@kvs/query/internal";
 import { SharedFolder } from "@kvs/sharing";
 import { KEY_FLAGS, encryptionOf } from "./commands/encryption.ts";
 import type { DataFolder } from "./data-folder.ts";

@@ -1,4 +1,4 @@
-import { durationMsOf } from "@kvs/env";
+import { durationMsOf } from "@kvs/env/internal";
 import { InvalidArgumentError } from "commander";
 
 /** The clocks of two machines may differ by this much. */

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import type { ClientOptions } from "@kvs/client";
-import type { ClientTlsFiles } from "@kvs/node";
+import type { ClientTlsFiles } from "@kvs/node/internal";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { CertificateFlags } from "./commands/certificates.ts";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "./invocation.ts";
@@ -115,7 +115,7 @@ async function followFiles(fileOf: (name: string) => string | undefined): Promis
   const files = Object.keys(FILES).map((name) => [name, fileOf(name)] as const);
   const texts = Object.fromEntries(files.map(([name, file]) => [name, readFile(file)]));
   const paths = Object.fromEntries(files.map(([name, file]) => [name, file && callersPath(file)]));
-  const node = await import("@kvs/node");
+  const node = await import("@kvs/node/internal");
   return new node.ClientTlsFiles(paths, texts, () => undefined);
 }
 

@@ -1,4 +1,4 @@
-import { timestampToMs } from "@kvs/txn";
+import { timestampToMs } from "@kvs/txn/internal";
 
 /** When the commit with this version was made. */
 export function dateOf(version: number): Date {

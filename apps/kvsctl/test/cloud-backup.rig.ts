@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { newMasterKeyLine } from "@kvs/node";
+import { newMasterKeyLine } from "@kvs/node/internal";
 import { fileKeyProvider, open } from "@kvs/query";
 import { freePorts } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";

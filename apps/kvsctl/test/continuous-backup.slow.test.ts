@@ -14,14 +14,14 @@ import { type AddressInfo, createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { Double, ObjectId } from "@kvs/codec";
-import { newMasterKeyLine } from "@kvs/node";
+import { newMasterKeyLine } from "@kvs/node/internal";
 import {
   type Database,
   type HostedDatabase,
   encodeCatalogOptions,
   hostedExecutor,
   migrate,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { fileKeyProvider, open } from "@kvs/query";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { runKvsctl } from "./real-kvsctl.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { connect } from "@kvs/client";
-import { newMasterKeyLine } from "@kvs/node";
+import { newMasterKeyLine } from "@kvs/node/internal";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { unpackTar } from "modern-tar";
 import { afterAll, expect, test, vi } from "vitest";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { encodeDocument, fromJson, toJson } from "@kvs/codec";
+import { encodeDocument, fromJson, toJson } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { servedKvsctl } from "./served-kvsctl.ts";
 

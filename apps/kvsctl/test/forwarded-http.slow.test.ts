@@ -1,7 +1,7 @@
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { freePorts } from "@kvs/server-app/testing";
 import { expect, test, vi } from "vitest";

@@ -6,7 +6,7 @@ import {
   type HostedDatabase,
   type RequestContext,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /** Runs before a request. The request waits for the promise, if the hook returns one. */
 export type Hook = (request: DataRequest) => unknown;

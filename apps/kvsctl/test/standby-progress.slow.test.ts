@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNodeEnvironment } from "@kvs/node";
-import { type StandbyStatus, protocolError } from "@kvs/protocol";
+import { type StandbyStatus, protocolError } from "@kvs/protocol/internal";
 import { ReplicatedNode, Server, type SiteControl } from "@kvs/server";
 import { type Ending } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";

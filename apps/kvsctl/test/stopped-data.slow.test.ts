@@ -1,7 +1,7 @@
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PAGE_BYTES, PAGE_LEAF, PAGE_TYPE_OFFSET } from "@kvs/pager";
+import { PAGE_BYTES, PAGE_LEAF, PAGE_TYPE_OFFSET } from "@kvs/pager/internal";
 import { open } from "@kvs/query";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";

@@ -1,12 +1,12 @@
 /** A database with every kind of data, writers that change all of it, and a way to compare two databases. */
-import { decodeExact, decodeKey, encodeDocument, toHex } from "@kvs/codec";
+import { decodeExact, decodeKey, encodeDocument, toHex } from "@kvs/codec/internal";
 import {
   type Database,
   type HostedDatabase,
   encodeCatalogOptions,
   hostedExecutor,
   migrate,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 const HOUR_MS = 3_600_000;
 const SEATS = ["a", "b", "c"];

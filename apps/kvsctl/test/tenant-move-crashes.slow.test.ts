@@ -4,11 +4,11 @@
  *
  * Each step takes its turn with a few subsets, and with all of them in the deep run.
  */
-import { type ConnectedDatabase, connectWith } from "@kvs/client";
+import { type ConnectedDatabase, connectWith } from "@kvs/client/internal";
 import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { type DataRequest, type Database } from "@kvs/protocol";
 import { ReplicatedNode, Server } from "@kvs/server";
-import { Simulation, subsetsInTurn } from "@kvs/sim";
+import { Simulation, subsetsInTurn } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { CommandFailure } from "../src/invocation.ts";

@@ -8,7 +8,7 @@ import {
   type TenantDescription,
   hostedExecutor,
   transactionAcross,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { type Document, MongoClient } from "mongodb";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";

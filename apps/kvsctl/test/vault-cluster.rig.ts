@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
-import { newMasterKeyLine } from "@kvs/node";
+import { newMasterKeyLine } from "@kvs/node/internal";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { findProgram } from "../../../tools/toolchain/rigs.config.ts";

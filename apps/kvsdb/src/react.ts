@@ -1,6 +1,6 @@
 /** What `import … from "kvsdb/react"` gives. It has only types of the database, so it serves every kind of handle. */
 import type { CancelSignal } from "@kvs/env";
-import type { JoiningCursor, LiveOptions, LiveResult } from "@kvs/protocol";
+import type { JoiningCursor, LiveOptions, LiveResult } from "@kvs/protocol/internal";
 import { useEffect, useMemo, useState } from "react";
 import { isAway, retryWhileAway } from "./while-away.ts";
 

@@ -5,7 +5,7 @@
  * has caught up. It does not wait for a change, since a write may change nothing that the query sees.
  */
 import type { CancelSignal } from "@kvs/env";
-import type { BulkOperation, Database, FindQuery, JoiningCursor } from "@kvs/protocol";
+import type { BulkOperation, Database, FindQuery, JoiningCursor } from "@kvs/protocol/internal";
 import { type Fields, markInstances, withInstances } from "./tanstack/draft-values.ts";
 import { updateOf } from "./tanstack/row-update.ts";
 import { WriteQueue } from "./tanstack/write-queue.ts";

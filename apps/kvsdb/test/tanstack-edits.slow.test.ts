@@ -12,7 +12,7 @@ import {
   UUID,
   encodeDocument,
   toHex,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { createCollection } from "@tanstack/db";
 import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,5 +1,5 @@
 /** What runs in a `Host`: its servers, and the calls to them, one after the other. */
-import { isKvsError, unreachable } from "@kvs/env";
+import { isKvsError, unreachable } from "@kvs/env/internal";
 import { parentPort } from "node:worker_threads";
 import { Instance } from "./instance.ts";
 import { SeededValues } from "./seeded-values.ts";

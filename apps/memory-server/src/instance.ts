@@ -1,4 +1,10 @@
-import { type Environment, MemoryDisk, isKvsError, noTestHooks, withoutCode } from "@kvs/env";
+import {
+  type Environment,
+  MemoryDisk,
+  isKvsError,
+  noTestHooks,
+  withoutCode,
+} from "@kvs/env/internal";
 import { type GatewayConfig, ServerParameters } from "@kvs/mongodb";
 import { createNodeEnvironment } from "@kvs/node";
 import { type ReplicatedNode, Server } from "@kvs/server";

@@ -17,7 +17,7 @@ import {
   type GatewayPortOptions,
   REQUEST_FORMATS,
   notLeader,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 interface Member {
   /** It stays when the member stops, so that drivers keep looking for it. */

@@ -1,11 +1,11 @@
-import { type Environment, type MemoryDisk, yieldTurn } from "@kvs/env";
+import { type Environment, type MemoryDisk, yieldTurn } from "@kvs/env/internal";
 import {
   type DatabaseExecutor,
   type DatabaseProvider,
   ExecutorDatabase,
   type HostedDatabase,
 } from "@kvs/protocol";
-import { DatabaseEngine, engineDependenciesOf } from "@kvs/query/engine";
+import { DatabaseEngine, engineDependenciesOf } from "@kvs/query/engine/internal";
 import { Store, type StoreOptions } from "@kvs/txn";
 
 /** A small cache bounds what a checkpoint writes and what a fork allocates, and short segments what a fork reads of the log. */

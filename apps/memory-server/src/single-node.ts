@@ -1,6 +1,6 @@
 /** A cluster of one, for a server with a folder or with users. */
-import { type Environment, hashesOf, isKvsError } from "@kvs/env";
-import { scramVerifier } from "@kvs/protocol";
+import { type Environment, hashesOf, isKvsError } from "@kvs/env/internal";
+import { scramVerifier } from "@kvs/protocol/internal";
 import { ReplicatedNode } from "@kvs/server";
 import { type User } from "./settings.ts";
 

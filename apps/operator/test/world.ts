@@ -2,7 +2,7 @@
  * A model of Kubernetes and of one cluster's members, in which each controller, pod and node moves when a seed says so. It is
  * stricter than the real cluster in one way: its leader refuses no removal, so the operator's own caution is what is tested.
  */
-import { type Random, assert } from "@kvs/env";
+import { type Random, assert } from "@kvs/env/internal";
 import {
   DIGEST_ANNOTATION,
   type Manifest,

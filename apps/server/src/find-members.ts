@@ -2,7 +2,7 @@ import { type LookupAddress, type SrvRecord } from "node:dns";
 import { lookup, resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";
 import { KvsError } from "@kvs/env";
-import { addressOf, parseAddress } from "@kvs/server";
+import { addressOf, parseAddress } from "@kvs/server/internal";
 
 /** As many as a cluster has nodes. */
 const MEMBERS_MAX = 100;

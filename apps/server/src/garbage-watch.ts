@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { MemoryBudget } from "@kvs/env";
-import { processStatusBytes } from "@kvs/node";
+import { processStatusBytes } from "@kvs/node/internal";
 
 /** When garbage is looked for: so much of a group is left, and of a large one so many bytes. */
 const TIGHT_SHARE = 0.4;

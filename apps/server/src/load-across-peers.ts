@@ -1,6 +1,6 @@
-import { type ConnectionTarget, parseConnectionUrl } from "@kvs/client";
-import { type Environment, isKvsError, withoutCode } from "@kvs/env";
-import { type NetworkTls, NodeSource, addressOf } from "@kvs/server";
+import { type ConnectionTarget, parseConnectionUrl } from "@kvs/client/internal";
+import { type Environment, isKvsError, withoutCode } from "@kvs/env/internal";
+import { type NetworkTls, NodeSource, addressOf } from "@kvs/server/internal";
 import { NO_PROXY, tlsToOtherCluster } from "./load-other-site.ts";
 import { type SettingFiles, mistake } from "./settings/setting-files.ts";
 

@@ -5,8 +5,8 @@ import {
   type KvsError,
   isKvsError,
   withoutCode,
-} from "@kvs/env";
-import { keyProvider, parseKeySource } from "@kvs/node";
+} from "@kvs/env/internal";
+import { keyProvider, parseKeySource } from "@kvs/node/internal";
 import { type ReplicatedNode, type StartBackup } from "@kvs/server";
 import type { ClusterBackupOptions } from "@kvs/server/backup";
 import { BACKUP_SETTINGS, type BackupConfig } from "./settings/backup-settings.ts";
@@ -31,7 +31,7 @@ export interface LoadedBackup {
 export async function loadBackup(config: ServerConfig): Promise<LoadedBackup | undefined> {
   const { backupTo = "" } = config;
   if (backupTo === "" || backupTo === "off") return undefined;
-  const { openTarget, parseSchedule } = await import("@kvs/archive");
+  const { openTarget, parseSchedule } = await import("@kvs/archive/internal");
   const { clusterBackup } = await import("@kvs/server/backup");
   try {
     const schedules = schedulesOf(config, parseSchedule);

@@ -1,5 +1,5 @@
-import { parseConnectionUrl } from "@kvs/client";
-import { type ClientTls, type Environment, isKvsError, withoutCode } from "@kvs/env";
+import { parseConnectionUrl } from "@kvs/client/internal";
+import { type ClientTls, type Environment, isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   type NetworkTls,
   NodeSource,
@@ -8,7 +8,7 @@ import {
   addressOf,
   isLoopback,
   parseClusterNodes,
-} from "@kvs/server";
+} from "@kvs/server/internal";
 import { backupKeysOf } from "./load-backup.ts";
 import { type ServerConfig } from "./settings/settings.ts";
 import { STANDBY_SETTINGS, isClusterUrl } from "./settings/standby-settings.ts";
@@ -46,7 +46,7 @@ export async function loadOtherSite(
 
 async function loadTarget(environment: Environment, config: ServerConfig): Promise<LoadedSite> {
   const { PollPause, openTarget } = await import("@kvs/archive");
-  const { archiveSource } = await import("@kvs/server/backup");
+  const { archiveSource } = await import("@kvs/server/backup/internal");
   const target = openTarget(config.standbyOf!);
   const keyProvider = backupKeysOf(config);
   const pause = config.standbyPollInterval ? new PollPause(config.standbyPollInterval) : undefined;

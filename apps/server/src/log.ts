@@ -9,7 +9,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { type Trace, type TraceLevel } from "@kvs/env";
-import { createStderrTrace } from "@kvs/node";
+import { createStderrTrace } from "@kvs/node/internal";
 import { type DestinationStream, pino } from "pino";
 
 /** Log that waits in memory while its file system is full; what comes then is dropped. */

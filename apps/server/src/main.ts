@@ -4,7 +4,7 @@ import { enableCompileCache } from "node:module";
 import { availableParallelism } from "node:os";
 import { isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
-import { groupMemoryBytes } from "@kvs/node/control-group";
+import { groupMemoryBytes } from "@kvs/node/control-group/internal";
 
 /**
  * Limits memory for short-lived objects to 48 MB, which saves some 70 MB under load. V8 reads it when a process starts,

@@ -1,7 +1,7 @@
 import { availableParallelism, totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import { INDEX_CACHES_BYTES, MemoryBudget, type Trace } from "@kvs/env";
-import { groupMemoryBytes } from "@kvs/node/control-group";
+import { INDEX_CACHES_BYTES, MemoryBudget, type Trace } from "@kvs/env/internal";
+import { groupMemoryBytes } from "@kvs/node/control-group/internal";
 import { watchedBudget } from "./garbage-watch.ts";
 import { SETTINGS, type ServerConfig } from "./settings/settings.ts";
 

@@ -1,4 +1,4 @@
-import { type Environment, isKvsError, withoutCode } from "@kvs/env";
+import { type Environment, isKvsError, withoutCode } from "@kvs/env/internal";
 import { encryptionOf } from "./settings/key-settings.ts";
 import { backupKeysOf } from "./load-backup.ts";
 import { invalid } from "./settings/load-config.ts";

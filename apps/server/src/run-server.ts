@@ -10,8 +10,8 @@ import {
   noTrace,
   scheduleUpkeep,
   withoutCode,
-} from "@kvs/env";
-import { openEngine } from "@kvs/query";
+} from "@kvs/env/internal";
+import { openEngine } from "@kvs/query/internal";
 import {
   type CheckStatus,
   type MetricFamily,
@@ -27,7 +27,7 @@ import {
   addressOf,
   warmUp,
   type ReplicatedNodeOptions,
-} from "@kvs/server";
+} from "@kvs/server/internal";
 import { auditOptionsOf } from "./settings/audit-settings.ts";
 import { isEverywhere } from "./settings/contradictions.ts";
 import { RecentLog, describeProgram } from "./diagnostics.ts";
@@ -46,7 +46,7 @@ import { SettingFiles } from "./settings/setting-files.ts";
 import type { ServerConfig } from "./settings/settings.ts";
 import { counter, readSystemMetrics } from "./system-metrics.ts";
 import { type ServedTls, followFiles, openTls } from "./settings/tls-settings.ts";
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import { findMembers } from "./find-members.ts";
 
 /** Free space below which health warns, and fails: 5 % and 1 % of the disk. */

@@ -10,13 +10,13 @@ import {
   type TraceFields,
   isKvsError,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   createNodeEnvironment,
   createThreadedCompressors,
   createThreadedNetwork,
   withoutLinks,
-} from "@kvs/node";
+} from "@kvs/node/internal";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./settings/command-line.ts";
 import { isEverywhere } from "./settings/contradictions.ts";
 import { RecentLog } from "./diagnostics.ts";

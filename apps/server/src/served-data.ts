@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { connectWith } from "@kvs/client";
+import { connectWith } from "@kvs/client/internal";
 import { type CompressionMethod, type Environment, isKvsError, sleep } from "@kvs/env";
 import {
   CLUSTER_VERSION,
@@ -7,7 +7,7 @@ import {
   type JoinRequest,
   badArgument,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import {
   type ClusterOptions,
   type JoinOptions,
@@ -18,7 +18,7 @@ import {
   amongNodes,
   isLocationName,
   parseClusterNodes,
-} from "@kvs/server";
+} from "@kvs/server/internal";
 import { findMembers } from "./find-members.ts";
 import { encryptionOf } from "./settings/key-settings.ts";
 import type { SettingFiles } from "./settings/setting-files.ts";

@@ -2,7 +2,7 @@ import type { ChildProcess, StdioOptions } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { IS_WINDOWS } from "@kvs/node";
+import { IS_WINDOWS } from "@kvs/node/internal";
 
 /**
  * On Windows, `kill` ends a process at once, whatever the signal. There a parent stops the server by this message over

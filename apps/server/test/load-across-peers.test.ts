@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Environment, noTrace } from "@kvs/env";
+import { type Environment, noTrace } from "@kvs/env/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { loadAcrossPeers } from "../src/load-across-peers.ts";
 import { SettingFiles } from "../src/settings/setting-files.ts";

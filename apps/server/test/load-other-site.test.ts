@@ -1,4 +1,4 @@
-import { noTrace } from "@kvs/env";
+import { noTrace } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
 import { type ConfigSources, loadConfig } from "../src/settings/load-config.ts";

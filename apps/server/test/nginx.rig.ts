@@ -2,7 +2,7 @@
  * Three nodes behind nginx, with the configuration and the flags of docs/operating/proxy.md. Only addresses and the paths of
  * files are replaced. Clients come from several addresses of 127.0.0.0/8, as Linux allows.
  */
-import { connectWith } from "@kvs/client";
+import { connectWith } from "@kvs/client/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

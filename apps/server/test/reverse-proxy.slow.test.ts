@@ -1,8 +1,8 @@
 /** WebSockets and idle sockets behind a proxy. packages/http/test/proxy.slow.test.ts has the requests of the HTTP API. */
-import { connectWith } from "@kvs/client";
+import { connectWith } from "@kvs/client/internal";
 import { type KvsError, MemoryDisk, type Network } from "@kvs/env";
 import { createNodeEnvironment, createThreadedNetwork } from "@kvs/node";
-import { amongNodes } from "@kvs/server";
+import { amongNodes } from "@kvs/server/internal";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";

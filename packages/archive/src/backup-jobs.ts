@@ -5,7 +5,7 @@ import {
   ManyFields,
   isKvsError,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { archiveError } from "./archive-error.ts";
 import type { BackupWriterOptions, ScheduledVerification } from "./backup-writer.ts";
 import { type FullBackupDependencies, recordHash, uploadFullBackup } from "./full-backup.ts";

@@ -1,11 +1,11 @@
-import { ByteWriter, encodeUtf8, toHex } from "@kvs/codec";
+import { ByteWriter, encodeUtf8, toHex } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Environment,
   TurnBudget,
   hashesOf,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type StampedBatch, type Store, type Timestamp } from "@kvs/txn";
 import { archiveError } from "./archive-error.ts";
 import { type DeletionNote, type TimelineRecord } from "./layout.ts";

@@ -18,7 +18,7 @@ import {
   isKvsError,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type StampedBatch, type Timestamp } from "@kvs/txn";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { type LogSegment, type Manifest, lastTsOf, nameOf, timelineOf } from "./layout.ts";

@@ -1,4 +1,4 @@
-import { isoOf } from "@kvs/codec";
+import { isoOf } from "@kvs/codec/internal";
 import {
   AssertionFailure,
   CancelSource,
@@ -15,8 +15,8 @@ import {
   unreachable,
   within,
   withoutCode,
-} from "@kvs/env";
-import { type Timestamp, timestampToMs } from "@kvs/txn";
+} from "@kvs/env/internal";
+import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { type ArchiveErrorCode, archiveError } from "./archive-error.ts";
 import { BackupJobs, type Schedule } from "./backup-jobs.ts";
 import { type BackupSource, HOLD_BYTES_DEFAULT } from "./backup-source.ts";

@@ -9,7 +9,7 @@
  * runs into a listed commit is listed too, however short it is. It keeps an entry of its own, since it may be unrelated.
  */
 import { type Clock, TurnBudget } from "@kvs/env";
-import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { type BackupSource } from "./backup-source.ts";
 import { type Deletion, type DeletionNote, type LogSegment, lastTsOf } from "./layout.ts";
 

@@ -1,4 +1,4 @@
-import { type Environment, throwIfCanceled } from "@kvs/env";
+import { type Environment, throwIfCanceled } from "@kvs/env/internal";
 import { type Timestamp } from "@kvs/txn";
 import { damagedObject } from "./archive-error.ts";
 import { type BackupSource } from "./backup-source.ts";

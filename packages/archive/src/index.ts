@@ -4,7 +4,6 @@ export {
   type ObjectStore,
   type TargetCallOptions,
   type TargetErrorCode,
-  readObject,
 } from "./object-store.ts";
 export { type ArchiveErrorCode } from "./archive-error.ts";
 export { type Schedule } from "./backup-jobs.ts";
@@ -12,12 +11,8 @@ export {
   type BackupSource,
   type CommitsAfter,
   type ContentHash,
-  HOLD_BYTES_DEFAULT,
   type SourceCommit,
   type SourceContents,
-  type StoreContentsOptions,
-  hashContents,
-  storeContents,
 } from "./backup-source.ts";
 export {
   BackupTail,

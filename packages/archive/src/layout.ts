@@ -17,7 +17,7 @@
  *
  * Format: docs/formats/archive.md.
  */
-import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type Random } from "@kvs/env";
 import { type StampedBatch, type Timestamp } from "@kvs/txn";
 import { damagedObject } from "./archive-error.ts";

@@ -19,8 +19,8 @@
  * 9. A frozen source cannot save an id. Until it takes writes again, a writer continues the log under the id of the newest
  *    segment, which the source knows. A copy from that time is refused by rule 3.
  */
-import { type Environment, type KvsError, assert, isKvsError } from "@kvs/env";
-import { type Timestamp, timestampFromMs } from "@kvs/txn";
+import { type Environment, type KvsError, assert, isKvsError } from "@kvs/env/internal";
+import { type Timestamp, timestampFromMs } from "@kvs/txn/internal";
 import { archiveError } from "./archive-error.ts";
 import { type BackupSource } from "./backup-source.ts";
 import { type OpenSeries, findDeletions } from "./deletions.ts";

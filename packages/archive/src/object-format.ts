@@ -22,7 +22,14 @@
  *
  * Format: docs/formats/archive.md.
  */
-import { ByteReader, ByteWriter, concatBytes, crc32, encodeBase64, encodeUtf8 } from "@kvs/codec";
+import {
+  ByteReader,
+  ByteWriter,
+  concatBytes,
+  crc32,
+  encodeBase64,
+  encodeUtf8,
+} from "@kvs/codec/internal";
 import {
   type Cipher,
   type Environment,
@@ -34,7 +41,7 @@ import {
   TurnBudget,
   type WrappedKey,
   isKvsError,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { archiveError, damagedObject } from "./archive-error.ts";
 
 const MAGIC: Uint8Array = encodeUtf8("KVSARCH\n");

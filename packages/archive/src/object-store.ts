@@ -1,4 +1,4 @@
-import { type CancelSignal, KvsError, type Outcome, assert, isKvsError } from "@kvs/env";
+import { type CancelSignal, KvsError, type Outcome, assert, isKvsError } from "@kvs/env/internal";
 
 /**
  * The storage of a backup target: a folder, a prefix in a bucket of S3, or one in a container of Azure.

@@ -1,6 +1,12 @@
-import { decodeUtf8, newestFormat } from "@kvs/codec";
-import { type Disk, type Environment, isKvsError, throwIfCanceled, writeFullyAt } from "@kvs/env";
-import { readFile } from "@kvs/env/internal";
+import { decodeUtf8, newestFormat } from "@kvs/codec/internal";
+import {
+  type Disk,
+  type Environment,
+  isKvsError,
+  readFile,
+  throwIfCanceled,
+  writeFullyAt,
+} from "@kvs/env/internal";
 import {
   Store,
   type StoreOptions,
@@ -10,7 +16,7 @@ import {
   removeTree,
   replaceFile,
   restoreCopy,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { type LogSegment, encodeRecord, nameOf, numberOf } from "./layout.ts";
 import { type StoredObject, parseObject } from "./object-format.ts";

@@ -1,5 +1,11 @@
-import { isoOf } from "@kvs/codec";
-import { type CancelSignal, type Environment, type KeyProvider, KvsError, quote } from "@kvs/env";
+import { isoOf } from "@kvs/codec/internal";
+import {
+  type CancelSignal,
+  type Environment,
+  type KeyProvider,
+  KvsError,
+  quote,
+} from "@kvs/env/internal";
 import {
   type Timestamp,
   makeDirectory,
@@ -7,7 +13,7 @@ import {
   storePaths,
   timestampFromMs,
   timestampToMs,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { archiveError } from "./archive-error.ts";
 import { isOpenAt } from "./deletions.ts";
 import { type Deletion, timelineOf } from "./layout.ts";

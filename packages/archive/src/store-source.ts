@@ -1,7 +1,6 @@
-import { decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec";
-import { type Environment, Mutex, assert } from "@kvs/env";
-import { readFile } from "@kvs/env/internal";
-import { type Store, replaceFile } from "@kvs/txn";
+import { decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec/internal";
+import { type Environment, Mutex, assert, readFile } from "@kvs/env/internal";
+import { type Store, replaceFile } from "@kvs/txn/internal";
 import { type BackupSource, storeContents } from "./backup-source.ts";
 
 export interface StoreSourceOptions extends Pick<

@@ -1,6 +1,6 @@
-import { isoOf } from "@kvs/codec";
-import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
-import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { isoOf } from "@kvs/codec/internal";
+import { type KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
+import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { type Manifest, lastTsOf, nameOf, numberOf, timelineOf } from "./layout.ts";
 import { isArchived } from "./object-store.ts";

@@ -1,4 +1,4 @@
-import { concatBytes, compareBytes } from "@kvs/codec";
+import { concatBytes, compareBytes } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Environment,
@@ -6,7 +6,7 @@ import {
   isKvsError,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { damagedObject } from "./archive-error.ts";
 import {
   END_MARKER,

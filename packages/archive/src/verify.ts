@@ -1,6 +1,12 @@
-import { isoOf } from "@kvs/codec";
-import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
-import { type Store, type Timestamp, makeDirectory, removeTree, timestampToMs } from "@kvs/txn";
+import { isoOf } from "@kvs/codec/internal";
+import { type Environment, KvsError, isKvsError, quote } from "@kvs/env/internal";
+import {
+  type Store,
+  type Timestamp,
+  makeDirectory,
+  removeTree,
+  timestampToMs,
+} from "@kvs/txn/internal";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { hashContents } from "./backup-source.ts";
 import { type HashRecord, drawId, nameOf, numberOf, timelineOf } from "./layout.ts";

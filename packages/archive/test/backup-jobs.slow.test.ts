@@ -1,7 +1,7 @@
 /** When a `BackupWriter` works and waits, and what it tells its owner. All times are simulated. */
-import { isoOf } from "@kvs/codec";
+import { isoOf } from "@kvs/codec/internal";
 import { KvsError, type Trace, sleep } from "@kvs/env";
-import { timestampToMs } from "@kvs/txn";
+import { timestampToMs } from "@kvs/txn/internal";
 import { describe, expect, test, vi } from "vitest";
 import { type BackupSource } from "../src/index.ts";
 import { nameOf, timelineOf } from "../src/layout.ts";

@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "@kvs/codec";
+import { decodeUtf8 } from "@kvs/codec/internal";
 import { CancelSource, type KeyProvider, type KvsError, isKvsError } from "@kvs/env";
 import { Store, restoreCopy } from "@kvs/txn";
 import { expect, test, vi } from "vitest";

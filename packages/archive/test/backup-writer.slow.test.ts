@@ -1,16 +1,11 @@
-import { decodeUtf8 } from "@kvs/codec";
+import { decodeUtf8 } from "@kvs/codec/internal";
 import { type KvsError } from "@kvs/env";
-import { forEachSeedAsync } from "@kvs/sim";
-import { timestampToMs } from "@kvs/txn";
+import { forEachSeedAsync } from "@kvs/sim/internal";
+import { timestampToMs } from "@kvs/txn/internal";
 import { describe, expect, test, vi } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
-import {
-  type BackupWriter,
-  type ObjectStore,
-  listDeletions,
-  storeContents,
-  verifyBackup,
-} from "../src/index.ts";
+import { type BackupWriter, type ObjectStore, listDeletions, verifyBackup } from "../src/index.ts";
+import { storeContents } from "../src/backup-source.ts";
 import { type MemoryObjectStore } from "../src/testing/index.ts";
 import { HOUR_MS, ModelDatabase, SMALL, type Scene, codeIs, withScene } from "./fixture.ts";
 import { testProvider } from "./test-keys.ts";

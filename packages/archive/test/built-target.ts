@@ -3,8 +3,8 @@
  * the commits at 1000 T + 10 N + 5 and at 1000 T + 10 N + 10 milliseconds after `START_MS`.
  */
 import { type Environment, type KeyProvider, createRandom } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
-import { type Timestamp, timestampFromMs, timestampToMs } from "@kvs/txn";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
+import { type Timestamp, timestampFromMs, timestampToMs } from "@kvs/txn/internal";
 import { type Manifest, backupIdOf, encodeSegment, nameOf } from "../src/layout.ts";
 import { type ObjectOrigin } from "../src/object-format.ts";
 import { TargetClient } from "../src/target-client.ts";

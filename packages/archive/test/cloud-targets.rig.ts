@@ -14,7 +14,8 @@ import {
   test,
   vi,
 } from "vitest";
-import { type ObjectStore, openTarget, readObject } from "../wiring/index.ts";
+import { type ObjectStore, openTarget } from "../wiring/index.ts";
+import { readObject } from "../src/object-store.ts";
 import {
   CREDENTIALS,
   type CloudService,

@@ -1,6 +1,6 @@
-import { ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, type KeyProvider, type KvsError, createRandom, sleep } from "@kvs/env";
-import { InstantWorld, type InstantWorldOptions, SimStorage } from "@kvs/sim";
+import { InstantWorld, type InstantWorldOptions, SimStorage } from "@kvs/sim/internal";
 import {
   BatchReader,
   HybridClock,
@@ -10,7 +10,7 @@ import {
   type Timestamp,
   encodeBatch,
   removeTree,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { expect } from "vitest";
 import {
   type BackupSource,
@@ -21,8 +21,8 @@ import {
   type SourceCommit,
   readRestoreWindow,
   restoreBackup,
-  storeContents,
 } from "../src/index.ts";
+import { storeContents } from "../src/backup-source.ts";
 import { MemoryObjectStore } from "../src/testing/index.ts";
 
 export const SMALL = { memoryBytes: 32 * 4096, segmentBytes: 16_384 };

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { CancelSource } from "@kvs/env";
 import { afterEach, expect, test, vi } from "vitest";
-import { openTarget, readObject } from "../wiring/index.ts";
+import { openTarget } from "../wiring/index.ts";
+import { readObject } from "../src/object-store.ts";
 import { namesIn, objectStoreCases } from "./object-store-cases.ts";
 import { tempFolder } from "./temp-folder.ts";
 

@@ -1,6 +1,6 @@
 import { type Clock, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { readObject } from "../src/index.ts";
+import { readObject } from "../src/object-store.ts";
 import { MemoryObjectStore, type ObjectStoreFaults } from "../src/testing/index.ts";
 import { objectStoreCases } from "./object-store-cases.ts";
 

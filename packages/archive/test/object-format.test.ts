@@ -1,4 +1,4 @@
-import { ByteWriter, compareBytes, crc32, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, compareBytes, crc32, encodeUtf8 } from "@kvs/codec/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test, vi } from "vitest";
 import { OBJECT_BYTES_MAX, ObjectPacker, parseObject } from "../src/object-format.ts";

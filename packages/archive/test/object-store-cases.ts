@@ -1,7 +1,8 @@
 /** The contract of `ObjectStore`, as tests that every store must pass. */
-import { AssertionFailure, CancelSource, createRandom } from "@kvs/env";
+import { AssertionFailure, CancelSource, createRandom } from "@kvs/env/internal";
 import { expect, test } from "vitest";
-import { type ListOptions, type ObjectStore, readObject } from "../src/index.ts";
+import { type ListOptions, type ObjectStore } from "../src/index.ts";
+import { readObject } from "../src/object-store.ts";
 
 /** @param openEmpty Gives a store without objects. */
 export function objectStoreCases(openEmpty: () => ObjectStore | Promise<ObjectStore>): void {

@@ -1,7 +1,7 @@
-import { crc32, encodeUtf8 } from "@kvs/codec";
+import { crc32, encodeUtf8 } from "@kvs/codec/internal";
 import { CancelSource, type Environment, type KvsError, createRandom } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
-import { Store, timestampToMs } from "@kvs/txn";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
+import { Store, timestampToMs } from "@kvs/txn/internal";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   type RestoreProgress,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseDuration, parseSchedule } from "../wiring/index.ts";
+import { parseDuration, parseSchedule } from "../wiring/schedule.ts";
 
 test("a schedule is an interval, or a cron expression in UTC", () => {
   const nightly = parseSchedule("full", "30 2 * * *") as (lastMs: number) => number;

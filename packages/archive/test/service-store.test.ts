@@ -1,6 +1,6 @@
 import { CancelSource } from "@kvs/env";
 import { expect, test } from "vitest";
-import { readObject } from "../src/index.ts";
+import { readObject } from "../src/object-store.ts";
 import { ServiceStore } from "../wiring/service-store.ts";
 import { type Service, refusal } from "../wiring/service.ts";
 import { namesIn } from "./object-store-cases.ts";

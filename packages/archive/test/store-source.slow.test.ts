@@ -1,17 +1,17 @@
-import { ByteWriter, decodeUtf8, encodeUtf8, toHex } from "@kvs/codec";
+import { ByteWriter, decodeUtf8, encodeUtf8, toHex } from "@kvs/codec/internal";
 import { CancelSource, type Environment, type KvsError, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage, forEachSeedAsync } from "@kvs/sim";
-import { Store, type Timestamp, replaceFile } from "@kvs/txn";
+import { InstantWorld, SimStorage, forEachSeedAsync } from "@kvs/sim/internal";
+import { Store, type Timestamp, replaceFile } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   BackupWriter,
-  hashContents,
   openStoreSource,
   readRestoreWindow,
   restoreBackup,
   verifyBackup,
 } from "../src/index.ts";
+import { hashContents } from "../src/backup-source.ts";
 import { MemoryObjectStore } from "../src/testing/index.ts";
 import { SMALL, contentIn, withScene } from "./fixture.ts";
 

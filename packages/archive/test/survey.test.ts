@@ -1,4 +1,4 @@
-import { isoOf } from "@kvs/codec";
+import { isoOf } from "@kvs/codec/internal";
 import { describe, expect, test, vi } from "vitest";
 import {
   type RestoreGap,

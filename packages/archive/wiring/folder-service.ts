@@ -16,7 +16,7 @@ import { randomUUID } from "node:crypto";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { followLinks, IS_WINDOWS } from "@kvs/node";
+import { followLinks, IS_WINDOWS } from "@kvs/node/internal";
 import { type ListedObject, isObjectName } from "../src/object-store.ts";
 import { type Failure, type Service, refusal, wordOf } from "./service.ts";
 

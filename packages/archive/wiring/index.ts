@@ -4,7 +4,6 @@ export {
   type ObjectStore,
   type TargetCallOptions,
   type TargetErrorCode,
-  readObject,
 } from "../src/object-store.ts";
 export { type ArchiveErrorCode } from "../src/archive-error.ts";
 export { type Schedule } from "../src/backup-jobs.ts";
@@ -12,12 +11,8 @@ export {
   type BackupSource,
   type CommitsAfter,
   type ContentHash,
-  HOLD_BYTES_DEFAULT,
   type SourceCommit,
   type SourceContents,
-  type StoreContentsOptions,
-  hashContents,
-  storeContents,
 } from "../src/backup-source.ts";
 export {
   BackupTail,
@@ -54,5 +49,4 @@ export {
   type RestoreWindow,
 } from "../src/survey.ts";
 export { type BackupProof, type VerifyOptions, verifyBackup } from "../src/verify.ts";
-export { parseDuration, parseSchedule } from "./schedule.ts";
 export { type TargetOptions, openTarget } from "./open-target.ts";

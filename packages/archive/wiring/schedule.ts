@@ -1,4 +1,4 @@
-import { KvsError, durationMsOf, quote } from "@kvs/env";
+import { KvsError, durationMsOf, quote } from "@kvs/env/internal";
 import { Cron } from "croner";
 import { type Schedule } from "../src/backup-jobs.ts";
 

@@ -4,7 +4,7 @@ import {
   type KvsError,
   isKvsError,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type ListOptions,
   type ListedObject,

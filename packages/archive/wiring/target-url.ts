@@ -8,7 +8,7 @@
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { KvsError, closestName } from "@kvs/env";
+import { KvsError, closestName } from "@kvs/env/internal";
 
 export type Target = FolderTarget | CloudTarget;
 

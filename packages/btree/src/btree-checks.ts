@@ -1,6 +1,6 @@
 /** The checks that `openBTree` adds to those of `BTree` itself. */
-import { KvsError } from "@kvs/env";
 import {
+  KvsError,
   aBoolean,
   anIterable,
   numberFrom,

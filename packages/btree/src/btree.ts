@@ -1,6 +1,5 @@
 import { ByteWriter, compareBytes } from "@kvs/codec";
-import { type Environment, Mutex, assert } from "@kvs/env";
-import { requireBytes } from "@kvs/env/internal";
+import { type Environment, Mutex, assert, requireBytes } from "@kvs/env/internal";
 import {
   NO_PAGE,
   type PageId,
@@ -10,7 +9,7 @@ import {
   type Extent,
   createPageFile,
   noLog,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { btreeError } from "./btree-error.ts";
 import { type TreeReport, checkTree } from "./check.ts";
 import { BulkLoad } from "./bulk-load.ts";

@@ -1,5 +1,5 @@
-import { ManyFields, assert } from "@kvs/env";
-import { type Frame, NO_PAGE, PAGE_BYTES, type PageId, PageView } from "@kvs/pager";
+import { ManyFields, assert } from "@kvs/env/internal";
+import { type Frame, NO_PAGE, PAGE_BYTES, type PageId, PageView } from "@kvs/pager/internal";
 import { Descent } from "./descent.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
 import { PageEditor } from "./page-editor.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import {
   NO_PAGE,
   PAGE_BYTES,
@@ -6,7 +6,7 @@ import {
   type PageId,
   PageView,
   type Extent,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { type FillerEntry, PageFiller, newFillerEntry } from "./page-filler.ts";
 import { type PageMaker } from "./page-writer.ts";
 import { type RowValue } from "./row.ts";

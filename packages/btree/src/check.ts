@@ -1,5 +1,5 @@
-import { assert, isKvsError } from "@kvs/env";
-import { NO_PAGE, PAGE_BYTES, type PageId, PageView, type Extent } from "@kvs/pager";
+import { assert, isKvsError } from "@kvs/env/internal";
+import { NO_PAGE, PAGE_BYTES, type PageId, PageView, type Extent } from "@kvs/pager/internal";
 import { Fence, commonPrefix } from "./fence.ts";
 import { OverflowReader, RunList } from "./overflow-reader.ts";
 import { readOverflow } from "./overflow-value.ts";

@@ -1,5 +1,5 @@
-import { assert } from "@kvs/env";
-import { NO_PAGE, type PageId, PageView } from "@kvs/pager";
+import { assert } from "@kvs/env/internal";
+import { NO_PAGE, type PageId, PageView } from "@kvs/pager/internal";
 import { Descent } from "./descent.ts";
 import { LeafLinks } from "./leaf-links.ts";
 import { type PageReader } from "./page-writer.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Frame, type PageId, PageView } from "@kvs/pager";
 import { damagedPage } from "./btree-error.ts";
 import { Fence } from "./fence.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { NEWEST_VERSION } from "./probe.ts";
 import { TREE_KEY_BYTES_MAX } from "./tree-page.ts";
 

@@ -1,4 +1,4 @@
-import { type PageView, pageIdOf } from "@kvs/pager";
+import { type PageView, pageIdOf } from "@kvs/pager/internal";
 import { readOverflow } from "./overflow-value.ts";
 import { checkPage, positionAt } from "./page-check.ts";
 import { isSharedPage } from "./shared-pages.ts";

@@ -1,4 +1,4 @@
-import { NO_PAGE, type PageId } from "@kvs/pager";
+import { NO_PAGE, type PageId } from "@kvs/pager/internal";
 import { damagedPage } from "./btree-error.ts";
 
 /** Notices a circle in the links from leaf to leaf, by Brent's method: within three times the way to where it closes. */

@@ -1,5 +1,5 @@
-import { copyBytes, crc32Range, readU32 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { copyBytes, crc32Range, readU32 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import {
   NO_PAGE,
   PAGE_HEADER_BYTES,
@@ -8,7 +8,7 @@ import {
   PageMiss,
   PageView,
   pageType,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import {
   EXTENT_BYTES,
   FIXED_BYTES,

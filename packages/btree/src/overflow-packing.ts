@@ -1,4 +1,4 @@
-import { type Compressor, assert, isKvsError } from "@kvs/env";
+import { type Compressor, assert, isKvsError } from "@kvs/env/internal";
 import { damagedValue } from "./btree-error.ts";
 import { TREE_VALUE_BYTES_MAX, overflowPages } from "./overflow-value.ts";
 

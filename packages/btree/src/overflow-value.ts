@@ -1,5 +1,5 @@
-import { type ByteWriter, readU32 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { type ByteWriter, readU32 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import {
   NO_PAGE,
   PAGE_BYTES,
@@ -8,7 +8,7 @@ import {
   type PageView,
   type Extent,
   bitmapPageOf,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { damagedValue } from "./btree-error.ts";
 import {
   HEAD_BYTES,

@@ -1,5 +1,5 @@
 import { ByteWriter, crc32 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import {
   NO_PAGE,
   PAGE_HEADER_BYTES,
@@ -8,7 +8,7 @@ import {
   PageView,
   type Extent,
   formatPage,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import {
   DIRECT_EXTENTS_MAX,
   LIST_HEAD_BYTES,

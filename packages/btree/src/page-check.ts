@@ -1,5 +1,12 @@
 import { compareBytes } from "@kvs/codec";
-import { NO_PAGE, PAGE_BYTES, PAGE_INTERIOR, PAGE_LEAF, type PageView, pageType } from "@kvs/pager";
+import {
+  NO_PAGE,
+  PAGE_BYTES,
+  PAGE_INTERIOR,
+  PAGE_LEAF,
+  type PageView,
+  pageType,
+} from "@kvs/pager/internal";
 import { readOverflow } from "./overflow-value.ts";
 import {
   ENTRY_BYTES,

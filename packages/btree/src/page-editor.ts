@@ -1,5 +1,5 @@
-import { copyBytes } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { copyBytes } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import {
   PAGE_BYTES,
   PAGE_INTERIOR,
@@ -10,7 +10,7 @@ import {
   pageIdOf,
   pageLsn,
   setPageLsn,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import {
   COUNT_OFFSET,
   ENTRY_BYTES,

@@ -1,5 +1,5 @@
-import { copyBytes, readU32 } from "@kvs/codec";
-import { ManyFields, assert } from "@kvs/env";
+import { copyBytes, readU32 } from "@kvs/codec/internal";
+import { ManyFields, assert } from "@kvs/env/internal";
 import { PAGE_BYTES, type PageId, type PageView } from "@kvs/pager";
 import { type TreePageShape, PageEditor } from "./page-editor.ts";
 import {

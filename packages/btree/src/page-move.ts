@@ -1,4 +1,4 @@
-import { NO_PAGE, type PageId, PageView } from "@kvs/pager";
+import { NO_PAGE, type PageId, PageView } from "@kvs/pager/internal";
 import { Descent } from "./descent.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";

@@ -1,4 +1,4 @@
-import { type ByteWriter, copyBytes, readU32 } from "@kvs/codec";
+import { type ByteWriter, copyBytes, readU32 } from "@kvs/codec/internal";
 import {
   BITMAP_BITS,
   PAGE_BITMAP,
@@ -15,7 +15,7 @@ import {
   pageType,
   setBits,
   setPageLsn,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { damagedOp } from "./btree-error.ts";
 import { infoFault, layoutFault } from "./page-check.ts";
 import { type NewEntry, PageEditor } from "./page-editor.ts";

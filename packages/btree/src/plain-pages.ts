@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import {
   BITMAP_BITS,
   type Frame,
@@ -14,7 +14,7 @@ import {
   formatPage,
   reservedBits,
   setBits,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { PageOps } from "./page-op.ts";
 import { type PageWriter } from "./page-writer.ts";
 

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { HEAD_BYTES, TREE_KEY_BYTES_MAX } from "./tree-page.ts";
 
 const TWO_32 = 0x1_0000_0000;

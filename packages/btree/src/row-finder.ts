@@ -1,4 +1,4 @@
-import { NO_PAGE, PageView } from "@kvs/pager";
+import { NO_PAGE, PageView } from "@kvs/pager/internal";
 import { damagedPage } from "./btree-error.ts";
 import { type Descent } from "./descent.ts";
 import { LeafLinks } from "./leaf-links.ts";

@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import {
   type Frame,
   NO_PAGE,
@@ -8,7 +8,7 @@ import {
   type Extent,
   bitmapPageOf,
   pageIdOf,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { RunList } from "./overflow-reader.ts";
 import {
   type OverflowValue,

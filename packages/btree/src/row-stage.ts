@@ -1,5 +1,5 @@
-import { copyBytes, copyWords, wordsOf } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { copyBytes, copyWords, wordsOf } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { PAGE_BYTES, type PageView } from "@kvs/pager";
 import { type Descent } from "./descent.ts";
 import { type Fence } from "./fence.ts";

@@ -1,5 +1,5 @@
-import { type ByteWriter, copyBytes } from "@kvs/codec";
-import { type PageId, type PageView, pageIdOf } from "@kvs/pager";
+import { type ByteWriter, copyBytes } from "@kvs/codec/internal";
+import { type PageId, type PageView, pageIdOf } from "@kvs/pager/internal";
 import { OP_INSERT, OP_REPLACE, writeOpHeader } from "./page-op.ts";
 import { type Probe } from "./probe.ts";
 import {

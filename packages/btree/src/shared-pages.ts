@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import {
   type Extent,
   type Frame,
@@ -9,7 +9,7 @@ import {
   PageView,
   pageIdOf,
   pageType,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { damagedValue } from "./btree-error.ts";
 import { PageEditor } from "./page-editor.ts";
 import { OP_REMOVE, writeOpHeader } from "./page-op.ts";

@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import {
   type Extent,
   type Frame,
@@ -9,7 +9,7 @@ import {
   type PageId,
   PageView,
   pageType,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { damagedValue } from "./btree-error.ts";
 import { Descent } from "./descent.ts";
 import {

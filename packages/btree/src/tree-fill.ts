@@ -1,4 +1,4 @@
-import { type Frame, PAGE_BYTES, type PageId, PageView, pageIdOf } from "@kvs/pager";
+import { type Frame, PAGE_BYTES, type PageId, PageView, pageIdOf } from "@kvs/pager/internal";
 import { Descent } from "./descent.ts";
 import { Fence, commonPrefix } from "./fence.ts";
 import { PageEditor, type TreePageShape } from "./page-editor.ts";

@@ -1,5 +1,12 @@
-import { ManyFields, assert } from "@kvs/env";
-import { type Frame, NO_PAGE, PAGE_BYTES, type PageId, PageView, pageIdOf } from "@kvs/pager";
+import { ManyFields, assert } from "@kvs/env/internal";
+import {
+  type Frame,
+  NO_PAGE,
+  PAGE_BYTES,
+  type PageId,
+  PageView,
+  pageIdOf,
+} from "@kvs/pager/internal";
 import { Descent } from "./descent.ts";
 import { Fence, commonPrefix } from "./fence.ts";
 import { PageEditor, type TreePageShape } from "./page-editor.ts";

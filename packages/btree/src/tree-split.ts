@@ -1,5 +1,5 @@
-import { assert } from "@kvs/env";
-import { type Frame, NO_PAGE, type PageId, PageView, pageIdOf } from "@kvs/pager";
+import { assert } from "@kvs/env/internal";
+import { type Frame, NO_PAGE, type PageId, PageView, pageIdOf } from "@kvs/pager/internal";
 import { Descent } from "./descent.ts";
 import { commonPrefix } from "./fence.ts";
 import { PageEditor, type TreePageShape } from "./page-editor.ts";

@@ -1,4 +1,4 @@
-import { ManyFields, assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env/internal";
 import { type PageId, type Extent } from "@kvs/pager";
 import { BulkInsert } from "./bulk-insert.ts";
 import { Descent } from "./descent.ts";

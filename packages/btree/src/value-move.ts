@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { type Extent, type Frame, type PageId, PageView, pageIdOf } from "@kvs/pager";
+import { type Extent, type Frame, type PageId, PageView, pageIdOf } from "@kvs/pager/internal";
 import { Descent } from "./descent.ts";
 import { type ValuePacking } from "./overflow-packing.ts";
 import { OverflowReader } from "./overflow-reader.ts";

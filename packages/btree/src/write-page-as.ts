@@ -7,7 +7,7 @@ import {
   pageLsn,
   pageType,
   setPageLsn,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 
 /** Makes a frame the page `id` with type and content of another. Its LSN is the caller's to move on. */
 export function writePageAs(target: PageView, id: PageId, source: PageView): void {

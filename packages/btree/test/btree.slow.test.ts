@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
-import { createRandom, pick } from "@kvs/env";
+import { createRandom, pick } from "@kvs/env/internal";
 import { type SimStorage } from "@kvs/sim";
 import { createTree, makeWorld, openTree } from "./stand-alone.ts";
 import { drawKey, drawValue, utf8 } from "./test-tree.ts";

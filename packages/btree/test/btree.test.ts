@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
-import { createRandom, shuffle } from "@kvs/env";
-import { NO_PAGE } from "@kvs/pager";
+import { createRandom, shuffle } from "@kvs/env/internal";
+import { NO_PAGE } from "@kvs/pager/internal";
 import { BTree, type ScanOptions } from "../src/btree.ts";
 import { type MapEntry } from "../src/load-rows.ts";
 import { PATH, createTree, makeWorld, openTree } from "./stand-alone.ts";

@@ -1,4 +1,4 @@
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { PageView } from "@kvs/pager";
 import { expect, test } from "vitest";
 import { isLongValue } from "../src/overflow-value.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
-import { createRandom, pick } from "@kvs/env";
+import { createRandom, pick } from "@kvs/env/internal";
 import { positionAt } from "../src/page-check.ts";
 import { PageEditor } from "../src/page-editor.ts";
 import { entryCount, pageLevel } from "../src/tree-page.ts";

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ByteWriter, hexdump } from "@kvs/codec";
+import { ByteWriter, hexdump } from "@kvs/codec/internal";
 import { PAGE_BYTES, PAGE_HEADER_BYTES, type PageId, PageView } from "@kvs/pager";
 import { describePage } from "../src/inspect.ts";
 import {

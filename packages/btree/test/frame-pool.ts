@@ -1,4 +1,4 @@
-import { type Random, assert } from "@kvs/env";
+import { type Random, assert } from "@kvs/env/internal";
 import { type Frame, PAGE_BYTES, type PageId, PageView } from "@kvs/pager";
 
 const CHUNK_FRAMES = 64;

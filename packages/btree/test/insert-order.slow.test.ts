@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createRandom, shuffle } from "@kvs/env";
+import { createRandom, shuffle } from "@kvs/env/internal";
 import { MemoryPages } from "./memory-pages.ts";
 import { TestTree, utf8 } from "./test-tree.ts";
 

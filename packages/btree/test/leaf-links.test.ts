@@ -1,4 +1,4 @@
-import { pageIdOf } from "@kvs/pager";
+import { pageIdOf } from "@kvs/pager/internal";
 import { expect, test } from "vitest";
 import { NEWEST_VERSION } from "../src/probe.ts";
 import { COUNT_OFFSET, setNextPage } from "../src/tree-page.ts";

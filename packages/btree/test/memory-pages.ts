@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { type Random, assert, createRandom } from "@kvs/env";
+import { type Random, assert, createRandom } from "@kvs/env/internal";
 import {
   BITMAP_BITS,
   FIRST_BITMAP_PAGE,
@@ -19,7 +19,7 @@ import {
   setBits,
   setPageLsn,
   toPageLsn,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { FramePool } from "./frame-pool.ts";
 import { OP_BITS, PageOps, writeImage, writeOpHeader } from "../src/page-op.ts";
 import { type PageReader, type PageWriter, type UndoKind } from "../src/page-writer.ts";

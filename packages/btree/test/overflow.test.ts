@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createRandom } from "@kvs/env";
-import { BITMAP_BITS, PAGE_HEADER_BYTES, type PageId } from "@kvs/pager";
+import { BITMAP_BITS, PAGE_HEADER_BYTES, type PageId } from "@kvs/pager/internal";
 import { LIST_HEAD_BYTES } from "../src/overflow-value.ts";
 import { MemoryPages, type MemoryPagesOptions } from "./memory-pages.ts";
 import { TestTree, utf8 } from "./test-tree.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createRandom } from "@kvs/env";
-import { type PageId, PageMiss } from "@kvs/pager";
+import { type PageId, PageMiss } from "@kvs/pager/internal";
 import { MemoryPages } from "./memory-pages.ts";
 import { TestTree, drawKey, drawValue, utf8 } from "./test-tree.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { createRandom } from "@kvs/env";
-import { NO_PAGE, PageMiss } from "@kvs/pager";
+import { NO_PAGE, PageMiss } from "@kvs/pager/internal";
 import { type Cursor } from "../src/cursor.ts";
 import { Descent } from "../src/descent.ts";
 import { PAGE_MOVE_FRAMES, PageMove } from "../src/page-move.ts";

@@ -16,7 +16,7 @@ import {
   pageType,
   setPageLsn,
   toPageLsn,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { checkPage, layoutFault } from "../src/page-check.ts";
 import { PageEditor } from "../src/page-editor.ts";
 import {

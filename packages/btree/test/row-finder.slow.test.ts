@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
-import { createRandom, pick } from "@kvs/env";
+import { createRandom, pick } from "@kvs/env/internal";
 import { type PageId } from "@kvs/pager";
 import { Descent } from "../src/descent.ts";
 import { NEWEST_VERSION, Probe } from "../src/probe.ts";

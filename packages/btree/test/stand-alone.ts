@@ -1,5 +1,11 @@
 import { type Clock, type Environment, createRandom } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, SimStorage, Simulation, instantContext } from "@kvs/sim";
+import {
+  type DiskCall,
+  type DiskVerdict,
+  SimStorage,
+  Simulation,
+  instantContext,
+} from "@kvs/sim/internal";
 import { BTree } from "../src/btree.ts";
 
 export const PATH = "map";

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { ByteWriter } from "@kvs/codec";
 import { type PageId } from "@kvs/pager";
 import { type TreeReport, checkTree } from "../src/check.ts";

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { type PageId, PageView, bitOf, bitmapPageOf, hasBit } from "@kvs/pager";
+import { type PageId, PageView, bitOf, bitmapPageOf, hasBit } from "@kvs/pager/internal";
 import { BTree, type ScanOptions } from "../src/btree.ts";
 import { type MapEntry } from "../src/load-rows.ts";
 import { PATH, type makeWorld } from "./stand-alone.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createRandom, shuffle } from "@kvs/env";
+import { createRandom, shuffle } from "@kvs/env/internal";
 import { type PageId } from "@kvs/pager";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { Descent } from "../src/descent.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { MemoryPages, type MemoryPagesOptions } from "./memory-pages.ts";
 import { Model, TestTree, drawKey, drawValue, expectSameRows, visibleAt } from "./test-tree.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
-import { createRandom, pick } from "@kvs/env";
+import { createRandom, pick } from "@kvs/env/internal";
 import { entryCount, leafVersion } from "../src/tree-page.ts";
 import { Descent } from "../src/descent.ts";
 import { NEWEST_VERSION } from "../src/probe.ts";

@@ -1,4 +1,4 @@
-import { NO_PAGE, Pager } from "@kvs/pager";
+import { NO_PAGE, Pager } from "@kvs/pager/internal";
 import { type OpenPagerOptions, openPager } from "@kvs/pager/node";
 import { addChecks } from "../src/btree-checks.ts";
 import { BTree } from "../src/btree.ts";

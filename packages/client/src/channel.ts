@@ -16,12 +16,12 @@ import {
   type Environment,
   KvsError,
   ManyFields,
+  RELEASE,
   type Span,
   type Timer,
   assert,
   isKvsError,
-} from "@kvs/env";
-import { RELEASE } from "@kvs/env/internal";
+} from "@kvs/env/internal";
 import {
   type Credentials,
   FrameReader,
@@ -42,7 +42,7 @@ import {
   readWelcome,
   requestRanges,
   withTraceNote,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type FailureExplainer, connectionFailed } from "./client-error.ts";
 import { type LoginSteps } from "./client-login.ts";
 import { type HostAddress, describeHost, wireUrl } from "./connection-url.ts";

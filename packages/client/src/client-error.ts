@@ -1,5 +1,5 @@
-import { KvsError, type Outcome, isKvsError, quote, withoutCode } from "@kvs/env";
-import { describeGiven } from "@kvs/protocol";
+import { KvsError, type Outcome, isKvsError, quote, withoutCode } from "@kvs/env/internal";
+import { describeGiven } from "@kvs/protocol/internal";
 
 /**
  * Codes of the client. Errors from a server have their own codes.

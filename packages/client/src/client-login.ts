@@ -10,7 +10,7 @@
  *    a JWT. From then on, a missing or expired JWT is taken to be late, and its error is retryable.
  *    So only `reauthenticate`, which makes a new login, signs a user out.
  */
-import { encodeBase64 } from "@kvs/codec";
+import { encodeBase64 } from "@kvs/codec/internal";
 import {
   type Environment,
   type KvsError,
@@ -18,7 +18,7 @@ import {
   isKvsError,
   scheduleUpkeep,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Credentials,
   type Identity,
@@ -32,7 +32,7 @@ import {
   saltPassword,
   scramNonce,
   scramVerifier,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type ConnectionTarget, type HostAddress, describeHost } from "./connection-url.ts";
 
 type GivenJwt = string | null | undefined;

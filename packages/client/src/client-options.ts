@@ -12,7 +12,7 @@ import {
   checkListener,
   describeGiven,
   stalenessOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 export const REQUESTS_MAX_DEFAULT = 65_536;
 

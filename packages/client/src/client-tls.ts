@@ -1,6 +1,6 @@
-import { decodeUtf8 } from "@kvs/codec";
+import { decodeUtf8 } from "@kvs/codec/internal";
 import { type ClientTls } from "@kvs/env";
-import { KnownOptions, badArgument } from "@kvs/protocol";
+import { KnownOptions, badArgument } from "@kvs/protocol/internal";
 
 /**
  * How a client verifies servers at a `kvss://` URL, and which certificate it presents. Each file is

@@ -9,7 +9,7 @@ export interface LocalClient {
   close(): Promise<void>;
 }
 
-export interface LocalTarget {
+interface LocalTarget {
   readonly database: string;
   /** What the server names as its address: `host:port`. */
   readonly address: string;

@@ -8,7 +8,7 @@ import {
   type Tenants,
   TracedExecutor,
   type Users,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { explainSocketFailure } from "./client-error.ts";
 import { type ClientOptions } from "./client-options.ts";
 import { ClientDatabase, type LoginCalls, type OpenClient, openClient } from "./open-client.ts";

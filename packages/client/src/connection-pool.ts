@@ -6,8 +6,8 @@ import {
   assert,
   isKvsError,
   scheduleUpkeep,
-} from "@kvs/env";
-import { CURSOR_IDLE_MS, leaderAddressOf, retryAfterMsOf } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { CURSOR_IDLE_MS, leaderAddressOf, retryAfterMsOf } from "@kvs/protocol/internal";
 import { type Channel, type ChannelHandlers, type HostRace } from "./channel.ts";
 import {
   everyHostFailed,

@@ -1,4 +1,9 @@
-import { DEFAULT_DATABASE, DEFAULT_PORT, WIRE_PATH, checkDatabaseName } from "@kvs/protocol";
+import {
+  DEFAULT_DATABASE,
+  DEFAULT_PORT,
+  WIRE_PATH,
+  checkDatabaseName,
+} from "@kvs/protocol/internal";
 import { badUrl, folderGiven, noUrl } from "./client-error.ts";
 
 /** Where a client connects to. */

@@ -26,7 +26,7 @@ import {
   isKvsError,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type ClusterStatus,
   type FrameReader,
@@ -42,7 +42,7 @@ import {
   requestKind,
   retryAfterMsOf,
   isPoll,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Channel, HELLO_ID } from "./channel.ts";
 import { anotherLeads, clientClosed, loginChanged } from "./client-error.ts";
 import { type ClientLogin } from "./client-login.ts";

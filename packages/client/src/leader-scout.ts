@@ -19,7 +19,7 @@
  * Closing a connection after a short silence would send its whole load again to a server that may only be overloaded. TCP's
  * keepalive is no help either: Node.js sends ten probes a second apart, and none while sent data are unacknowledged.
  */
-import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import {
   type ClusterStatus,
   FrameWriter,
@@ -27,7 +27,7 @@ import {
   RequestCode,
   ResponseStatus,
   readClusterStatus,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Channel, type ChannelHandlers } from "./channel.ts";
 import { anotherLeads, deadConnection } from "./client-error.ts";
 import { type HostAddress, describeHost } from "./connection-url.ts";

@@ -12,7 +12,7 @@
  * None of this is needed for correctness: each read carries the newest version that the client has seen, and a node does
  * not answer with older data.
  */
-import { type Environment, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Environment, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import { type Channel, type ChannelHandlers } from "./channel.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { describeHost } from "./connection-url.ts";

@@ -1,5 +1,10 @@
 import { type Environment } from "@kvs/env";
-import { type DatabaseExecutor, ExecutorDatabase, type Identity, badArgument } from "@kvs/protocol";
+import {
+  type DatabaseExecutor,
+  ExecutorDatabase,
+  type Identity,
+  badArgument,
+} from "@kvs/protocol/internal";
 import { ClientLogin } from "./client-login.ts";
 import { type ClientOptions, resolveClientOptions } from "./client-options.ts";
 import { tlsSource } from "./client-tls.ts";

@@ -12,7 +12,7 @@
  * 4. Without a rate, frames of reads do not wait: the server may have room for them, and none for writes.
  */
 import { type Environment, type KvsError, type Timer } from "@kvs/env";
-import { FRAME_TARGET_BYTES } from "@kvs/protocol";
+import { FRAME_TARGET_BYTES } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import { type PendingRequest, byCall } from "./pending-request.ts";
 import { type PendingRequests } from "./pending-requests.ts";

@@ -1,5 +1,5 @@
 import { type Span } from "@kvs/env";
-import { type FrameReader, type RequestKind } from "@kvs/protocol";
+import { type FrameReader, type RequestKind } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import type { RequestFrames } from "./request-frames.ts";
 

@@ -1,5 +1,5 @@
-import { FreshMap, assert } from "@kvs/env";
-import { LIVE_WAIT_MS, RequestCode, isPoll } from "@kvs/protocol";
+import { FreshMap, assert } from "@kvs/env/internal";
+import { LIVE_WAIT_MS, RequestCode, isPoll } from "@kvs/protocol/internal";
 import { HELLO_ID, type Channel } from "./channel.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type PendingRequest } from "./pending-request.ts";

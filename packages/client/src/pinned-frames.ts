@@ -1,4 +1,4 @@
-import { FRAME_TARGET_BYTES, FrameWriter, type RequestKind } from "@kvs/protocol";
+import { FRAME_TARGET_BYTES, FrameWriter, type RequestKind } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 
 /**

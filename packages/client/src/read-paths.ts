@@ -6,7 +6,7 @@ import {
   type RequestKind,
   requestKind,
   stalenessOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type ClientSettings } from "./client-options.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { type AnswerReader } from "./pending-request.ts";

@@ -1,4 +1,4 @@
-import { throwIfCanceled } from "@kvs/env";
+import { throwIfCanceled } from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
@@ -10,7 +10,7 @@ import {
   type RequestFormat,
   type RequestKind,
   requestKind,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import { type AnswerReader } from "./pending-request.ts";
 import { type RequestPath, ask } from "./request.ts";

@@ -20,7 +20,7 @@ import {
   checkNodeName,
   runVerification,
   takeFullBackup,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Dispatcher } from "./dispatcher.ts";
 import { ask } from "./request.ts";
 import { RemoteExecutor } from "./remote-executor.ts";

@@ -17,7 +17,7 @@ import {
   transactionOptionsDocument,
   isLive,
   polledQueries,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type BegunTransaction, RemoteTransaction } from "./remote-transaction.ts";

@@ -11,7 +11,7 @@ import {
   type TransactionExecutor,
   requestFormat,
   requestKind,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import { transactionEnded, transactionLost } from "./client-error.ts";
 import { type Dispatcher } from "./dispatcher.ts";

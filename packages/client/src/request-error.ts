@@ -1,5 +1,5 @@
 import { type KvsError, isKvsError } from "@kvs/env";
-import { protocolError, requestKind } from "@kvs/protocol";
+import { protocolError, requestKind } from "@kvs/protocol/internal";
 import { connectionLost, cursorLost, transactionLost } from "./client-error.ts";
 import { type PendingRequest } from "./pending-request.ts";
 

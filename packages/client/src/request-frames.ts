@@ -1,5 +1,10 @@
-import { assert, isKvsError } from "@kvs/env";
-import { FRAME_TARGET_BYTES, FrameWriter, RequestCode, type RequestKind } from "@kvs/protocol";
+import { assert, isKvsError } from "@kvs/env/internal";
+import {
+  FRAME_TARGET_BYTES,
+  FrameWriter,
+  RequestCode,
+  type RequestKind,
+} from "@kvs/protocol/internal";
 import { type PendingRequest, byCall } from "./pending-request.ts";
 import { type WriteSession } from "./write-session.ts";
 

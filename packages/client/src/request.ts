@@ -7,7 +7,7 @@ import {
   type RequestKind,
   type UuidSource,
   requestKind,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import { type AnswerReader } from "./pending-request.ts";
 

@@ -1,5 +1,5 @@
 import { type KvsError, type Random } from "@kvs/env";
-import { type RequestKind, retryAfterMsOf } from "@kvs/protocol";
+import { type RequestKind, retryAfterMsOf } from "@kvs/protocol/internal";
 
 /**
  * Which requests are retried after which failure:

@@ -6,7 +6,7 @@ import {
   type RequestFormat,
   type UuidSource,
   givenId,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { RemoteBatches } from "./remote-batches.ts";
 import { type RequestPath } from "./request.ts";
 

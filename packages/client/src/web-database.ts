@@ -1,5 +1,5 @@
 import { type Environment } from "@kvs/env";
-import { type Database, badArgument, protocolError } from "@kvs/protocol";
+import { type Database, badArgument, protocolError } from "@kvs/protocol/internal";
 import { type ClientOptions } from "./client-options.ts";
 import { ClientDatabase, type LoginCalls, openClient } from "./open-client.ts";
 

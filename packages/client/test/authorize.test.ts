@@ -1,4 +1,4 @@
-import { type AccessRequest, REQUEST_FORMATS } from "@kvs/protocol";
+import { type AccessRequest, REQUEST_FORMATS } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { connectWith } from "../src/connect-with.ts";
 import { SERVER_URL, withServer } from "./world.ts";

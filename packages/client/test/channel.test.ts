@@ -1,7 +1,12 @@
 import { encodeDocument } from "@kvs/codec";
-import { KvsError } from "@kvs/env";
-import { RELEASE } from "@kvs/env/internal";
-import { FrameReader, RequestCode, readHello, writeError, writeGoodbye } from "@kvs/protocol";
+import { KvsError, RELEASE } from "@kvs/env/internal";
+import {
+  FrameReader,
+  RequestCode,
+  readHello,
+  writeError,
+  writeGoodbye,
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { connectWith } from "../src/connect-with.ts";
 import { idOf, message, welcome } from "./script.ts";

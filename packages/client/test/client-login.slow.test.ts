@@ -1,7 +1,7 @@
-import { decodeUtf8, encodeBase64, encodeUtf8 } from "@kvs/codec";
-import { type HttpResponse, type KvsError, hashesOf } from "@kvs/env";
-import { type ScramSalting, hostedExecutor, saltPassword, scramKeys } from "@kvs/protocol";
-import { simulatedCertificate } from "@kvs/sim";
+import { decodeUtf8, encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
+import { type HttpResponse, type KvsError, hashesOf } from "@kvs/env/internal";
+import { type ScramSalting, hostedExecutor, saltPassword, scramKeys } from "@kvs/protocol/internal";
+import { simulatedCertificate } from "@kvs/sim/internal";
 import { describe, expect, test } from "vitest";
 import { type ClientOptions } from "../src/client-options.ts";
 import { connectWith } from "../src/connect-with.ts";

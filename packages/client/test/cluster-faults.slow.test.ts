@@ -1,4 +1,4 @@
-import { KvsError, type Random, pick, sleep } from "@kvs/env";
+import { KvsError, type Random, pick, sleep } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withCluster } from "./cluster-world.ts";

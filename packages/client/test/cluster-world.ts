@@ -1,5 +1,5 @@
 import { type Environment, sleep } from "@kvs/env";
-import { type ClusterStatus, type NodeRole, notLeader } from "@kvs/protocol";
+import { type ClusterStatus, type NodeRole, notLeader } from "@kvs/protocol/internal";
 import { type ClusterControl, Server } from "@kvs/server";
 import { type EngineDatabase, EngineDatabases, EngineStorage } from "@kvs/server/testing";
 import { Simulation, type SimulationOptions } from "@kvs/sim";

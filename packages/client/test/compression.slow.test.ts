@@ -5,7 +5,7 @@ import {
   MemoryBudget,
   createRandom,
 } from "@kvs/env";
-import { FrameWriter, welcomeDocument } from "@kvs/protocol";
+import { FrameWriter, welcomeDocument } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { HELLO_ID } from "../src/channel.ts";
 import { type ClientOptions } from "../src/client-options.ts";

@@ -1,5 +1,5 @@
 import { KvsError } from "@kvs/env";
-import { FrameReader, RequestCode, notLeader, writeError } from "@kvs/protocol";
+import { FrameReader, RequestCode, notLeader, writeError } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { connectWith } from "../src/connect-with.ts";
 import { idOf, message, welcome } from "./script.ts";

@@ -1,5 +1,5 @@
 import { CancelSource } from "@kvs/env";
-import { type Database, type JoiningCursor } from "@kvs/protocol";
+import { type Database, type JoiningCursor } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { withAccess } from "./access/access-world.ts";
 import { NODES, withReplicas } from "./replicated-world.ts";

@@ -1,6 +1,11 @@
 /** What the polls of live queries count as on a server. */
 import { CancelSource } from "@kvs/env";
-import { type Database, type LiveAnswer, type LivePosition, hostedExecutor } from "@kvs/protocol";
+import {
+  type Database,
+  type LiveAnswer,
+  type LivePosition,
+  hostedExecutor,
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { withServer } from "./world.ts";
 

@@ -1,6 +1,6 @@
 /** Handshakes that no proper client or server would make. */
 import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
-import { type Connection, type Environment, hashesOf, sleep } from "@kvs/env";
+import { type Connection, type Environment, hashesOf, sleep } from "@kvs/env/internal";
 import {
   type Credentials,
   RequestCode,
@@ -11,7 +11,7 @@ import {
   readWelcome,
   saltPassword,
   welcomeDocument,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { HELLO_ID } from "../src/channel.ts";
 import { connectWith } from "../src/connect-with.ts";

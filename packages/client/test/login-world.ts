@@ -1,6 +1,6 @@
 import { type Environment, type HttpResponse, type TraceFields, sleep } from "@kvs/env";
 import { type LoginOptions, NetworkTls, ReplicatedNode, Server } from "@kvs/server";
-import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim";
+import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim/internal";
 import { type ClientOptions } from "../src/client-options.ts";
 import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
 

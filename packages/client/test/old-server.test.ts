@@ -1,5 +1,5 @@
 import { type Connection } from "@kvs/env";
-import { RequestCode, protocolError, welcomeDocument, writeError } from "@kvs/protocol";
+import { RequestCode, protocolError, welcomeDocument, writeError } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { connectWith } from "../src/connect-with.ts";
 import { idOf, message, welcome } from "./script.ts";

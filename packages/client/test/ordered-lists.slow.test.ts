@@ -1,5 +1,5 @@
 /** A list of writes by `_id` takes effect in the order of the calls, also if nobody awaits it. */
-import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
+import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { type BulkOperation, BulkWriteError, type Database } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { describe, expect, test } from "vitest";

@@ -9,7 +9,7 @@ import {
   protocolError,
   welcomeDocument,
   writeError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type ClientEvent } from "../src/client-status.ts";
 import { connectWith } from "../src/connect-with.ts";

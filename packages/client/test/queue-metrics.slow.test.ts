@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "@kvs/codec";
+import { decodeUtf8 } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { connectWith } from "../src/connect-with.ts";
 import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";

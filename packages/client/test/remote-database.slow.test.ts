@@ -1,6 +1,6 @@
 import { type DocumentValue, type Key } from "@kvs/codec";
 import { type Database, type KeyEntry, type KeyRangeOptions } from "@kvs/protocol";
-import { forEachSeedAsync } from "@kvs/sim";
+import { forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { type WorldOptions, failureOf, withServer } from "./world.ts";

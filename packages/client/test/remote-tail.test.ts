@@ -1,4 +1,4 @@
-import { type HostedDatabase, hostedExecutor, objectOf } from "@kvs/protocol";
+import { type HostedDatabase, hostedExecutor, objectOf } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { withReplicas } from "./replicated-world.ts";
 

@@ -1,6 +1,6 @@
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { createRandom } from "@kvs/env";
-import { FrameReader, RequestCode, requestKind } from "@kvs/protocol";
+import { FrameReader, RequestCode, requestKind } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type Channel } from "../src/channel.ts";
 import { PendingRequest } from "../src/pending-request.ts";

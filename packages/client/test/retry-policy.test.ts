@@ -1,5 +1,5 @@
 import { KvsError, createRandom } from "@kvs/env";
-import { REQUEST_KINDS, type RequestKind, requestKind, RequestCode } from "@kvs/protocol";
+import { REQUEST_KINDS, type RequestKind, requestKind, RequestCode } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import {
   ATTEMPTS_MAX,

@@ -1,4 +1,4 @@
-import { FrameReader, FrameWriter, welcomeDocument } from "@kvs/protocol";
+import { FrameReader, FrameWriter, welcomeDocument } from "@kvs/protocol/internal";
 
 /** The answer to the HELLO in a frame. */
 export function welcome(frame: Uint8Array, version = 1, hasSessions = false): Uint8Array {

@@ -7,7 +7,7 @@ import {
   isKvsError,
   pick,
   shortcutNames,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type Database } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { expect, test } from "vitest";

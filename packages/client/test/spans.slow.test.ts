@@ -5,7 +5,7 @@ import {
   type SpanParent,
   type Tracer,
   isKvsError,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";

@@ -8,7 +8,7 @@ import {
   checkSerializability,
   isForbidden,
   validateHistory,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type World, withServer } from "./world.ts";

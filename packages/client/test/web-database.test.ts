@@ -6,7 +6,7 @@ import {
   type Network,
   hashesOf,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { connectWeb } from "../src/web-database.ts";
 import { ADMIN, withLogins } from "./login-world.ts";

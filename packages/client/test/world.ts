@@ -1,6 +1,6 @@
 import { type Connection, type Environment, type MemoryBudget, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
-import { openEngine } from "@kvs/query/engine";
+import { openEngine } from "@kvs/query/engine/internal";
 import { Server, type ServerOptions } from "@kvs/server";
 import {
   type EngineDatabase,

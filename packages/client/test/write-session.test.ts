@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { type FrameWriter, type NumberedWrite } from "@kvs/protocol";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type Channel } from "../src/channel.ts";
 import { WriteSession } from "../src/write-session.ts";

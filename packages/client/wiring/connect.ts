@@ -1,6 +1,6 @@
-import { applicationTracer } from "@kvs/env";
+import { applicationTracer } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { rejectWithCallerStack } from "@kvs/protocol";
+import { rejectWithCallerStack } from "@kvs/protocol/internal";
 import { type ClientOptions } from "../src/client-options.ts";
 import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
 

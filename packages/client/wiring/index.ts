@@ -16,6 +16,5 @@ export { type CredentialOptions } from "../src/client-login.ts";
 export { type ClientOptions } from "../src/client-options.ts";
 export { type ClientEvent } from "../src/client-status.ts";
 export { type TlsOptions } from "../src/client-tls.ts";
-export { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
-export { type ConnectionTarget, parseConnectionUrl } from "../src/connection-url.ts";
+export { type ConnectedDatabase } from "../src/connect-with.ts";
 export { type AddNodeOptions, type Cluster, type PromoteOptions } from "../src/remote-cluster.ts";

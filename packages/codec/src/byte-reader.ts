@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { codecError, truncated } from "./codec-error.ts";
 import { readFloat64LittleEndian } from "./float64.ts";
 import { decodeUtf8 } from "./utf8.ts";

@@ -1,4 +1,4 @@
-import { type TurnBudget, assert } from "@kvs/env";
+import { type TurnBudget, assert } from "@kvs/env/internal";
 import { codecError } from "./codec-error.ts";
 import { copyBytes } from "./copy-bytes.ts";
 import { writeFloat64LittleEndian } from "./float64.ts";
@@ -6,7 +6,7 @@ import { encodeUtf8Into, utf8Length } from "./utf8.ts";
 import { varintLength, writeVarint } from "./varint.ts";
 
 /** A writer's limit unless told otherwise: one largest batch (64 MiB) and as much again. */
-export const WRITER_MAX_BYTES: number = 128 << 20;
+const WRITER_MAX_BYTES: number = 128 << 20;
 /** What `reset` keeps of the storage: enough for a steady flow, too little to waste. */
 const KEPT_BYTES = 1 << 20;
 /** Room behind a long piece for what mostly follows, some short fields: for them all of it would be copied again. */

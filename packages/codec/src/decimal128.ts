@@ -1,4 +1,4 @@
-import { assert, describeValue } from "@kvs/env";
+import { assert, describeValue } from "@kvs/env/internal";
 import { codecError } from "./codec-error.ts";
 import { TypedValue } from "./typed-value.ts";
 

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { ArrayChunker, PLAIN_ELEMENTS_MAX } from "./chunked-array.ts";
 import { toDate } from "./date-value.ts";
 import {

@@ -1,4 +1,4 @@
-import { assert, describeValue } from "@kvs/env";
+import { assert, describeValue } from "@kvs/env/internal";
 import { ByteSlabs } from "./byte-slabs.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { asChunked } from "./chunked-array.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { ByteWriter } from "./byte-writer.ts";
 import { malformed, truncated } from "./codec-error.ts";
 import { hasBytesAt } from "./compare-bytes.ts";

@@ -1,4 +1,4 @@
-import { type Turns, assert } from "@kvs/env";
+import { type Turns, assert } from "@kvs/env/internal";
 import { codecError, malformed, truncated } from "./codec-error.ts";
 import {
   DOCUMENT_DEPTH_MAX,

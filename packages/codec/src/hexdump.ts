@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** What a range of bytes is, in words. */
 export interface HexdumpNote {

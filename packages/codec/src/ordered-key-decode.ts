@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { codecError, truncated } from "./codec-error.ts";
 import { readFloat64 } from "./float64.ts";
 import { type Key, type KeyPart } from "./key.ts";

@@ -1,4 +1,4 @@
-import { assert, describeValue } from "@kvs/env";
+import { assert, describeValue } from "@kvs/env/internal";
 import { codeUnitAt } from "./code-unit.ts";
 import { codecError } from "./codec-error.ts";
 import { writeFloat64 } from "./float64.ts";

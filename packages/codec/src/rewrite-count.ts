@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type ByteWriter } from "./byte-writer.ts";
 import { SHAPE_OF, Shape, Token, WIDTH_OF } from "./msgpack.ts";
 

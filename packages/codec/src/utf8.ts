@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { platformIsUtf8, platformUtf8Length } from "#platform";
 import { codeUnitAt } from "./code-unit.ts";
 import { codecError } from "./codec-error.ts";

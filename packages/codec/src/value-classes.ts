@@ -1,4 +1,4 @@
-import { describeValue } from "@kvs/env";
+import { describeValue } from "@kvs/env/internal";
 import { codecError } from "./codec-error.ts";
 import { toDate } from "./date-value.ts";
 import { bytesOfHex, readHex } from "./hex.ts";

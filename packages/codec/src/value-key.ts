@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { ByteWriter } from "./byte-writer.ts";
 import { chunksOf } from "./chunked-array.ts";
 import { type AnyDocument, type DocumentValue, NESTING_MAX } from "./document-value.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { CHUNK_ELEMENTS, asChunked, chunkAt } from "./chunked-array.ts";
 import { compareBytes } from "./compare-bytes.ts";
 import { compareStrings } from "./compare-strings.ts";

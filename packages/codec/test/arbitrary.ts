@@ -11,8 +11,8 @@ import {
   RegularExpression,
   Timestamp,
   UUID,
-  documentOf,
 } from "../src/index.ts";
+import { documentOf } from "../src/value-type.ts";
 import * as fc from "fast-check";
 
 /** Texts with what is awkward: control characters, both ends of each UTF-8 length, a leading BOM. */

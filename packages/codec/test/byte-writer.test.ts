@@ -1,4 +1,4 @@
-import { AssertionFailure } from "@kvs/env";
+import { AssertionFailure } from "@kvs/env/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ByteReader } from "../src/byte-reader.ts";

@@ -1,13 +1,8 @@
 import { expect, test } from "vitest";
-import { PLAIN_ELEMENTS_MAX } from "../src/chunked-array.ts";
-import {
-  type DocumentValue,
-  chunksOf,
-  compareBytes,
-  compareValues,
-  decodeExactListedInTurns,
-  encodeDocument,
-} from "../src/index.ts";
+import { PLAIN_ELEMENTS_MAX, chunksOf } from "../src/chunked-array.ts";
+import { type DocumentValue, compareBytes, encodeDocument } from "../src/index.ts";
+import { compareValues } from "../src/value-order.ts";
+import { decodeExactListedInTurns } from "../src/document-members.ts";
 
 test("an array in chunks reads, compares and encodes as the plain one", async () => {
   const plain = Array.from({ length: PLAIN_ELEMENTS_MAX + 2 }, (_, at) => at % 101);

@@ -13,9 +13,9 @@ import {
   Timestamp,
   UUID,
   decodeDocument,
-  encodeDocumentInto,
-  toExact,
 } from "../src/index.ts";
+import { encodeDocumentInto } from "../src/document-encode.ts";
+import { toExact } from "../src/exact-value.ts";
 
 const HEX = "60a000000000000000abcdef";
 const UUID_TEXT = "0123e567-e89b-12d3-a456-426614174000";

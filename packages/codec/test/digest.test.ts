@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { digestOf, murmur3 } from "../src/digest.ts";
-import { concatBytes } from "../src/index.ts";
+import { concatBytes } from "../src/concat-bytes.ts";
 import { toHex } from "./hostile.ts";
 
 test("the hash has the verification value that SMHasher lists for MurmurHash3_x86_128", () => {

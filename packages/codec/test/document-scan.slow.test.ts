@@ -1,4 +1,4 @@
-import { AssertionFailure } from "@kvs/env";
+import { AssertionFailure } from "@kvs/env/internal";
 import { deepStrictEqual } from "node:assert/strict"; // not misled by a member named constructor
 import * as fc from "fast-check";
 import { expect, test } from "vitest";

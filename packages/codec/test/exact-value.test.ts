@@ -9,25 +9,21 @@ import {
   Double,
   Long,
   MemberNames,
-  MemberWalk,
   RegularExpression,
-  bsonTypeOf,
   decodeDocument,
   decodeExact,
-  decodeExactInTurns,
-  decodeExactInto,
+  encodeDocument,
+} from "../src/index.ts";
+import {
+  MemberWalk,
   decodeExactListedInTurns,
   decodeExactMembers,
   decodeExactMembersInTurns,
-  documentOf,
-  encodeDocument,
-  encodedValueEnd,
-  entriesOf,
-  isDocument,
-  memberOf,
-  toExact,
-  toPlain,
-} from "../src/index.ts";
+} from "../src/document-members.ts";
+import { bsonTypeOf, documentOf, entriesOf, isDocument, memberOf } from "../src/value-type.ts";
+import { decodeExactInTurns, decodeExactInto } from "../src/document-decode.ts";
+import { encodedValueEnd } from "../src/value-skipper.ts";
+import { toExact, toPlain } from "../src/exact-value.ts";
 import { exact } from "./arbitrary.ts";
 import { ASCENDING } from "./ascending.ts";
 import { toHex } from "./hostile.ts";

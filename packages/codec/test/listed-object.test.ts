@@ -1,12 +1,8 @@
 import { expect, test } from "vitest";
-import {
-  ListedObject,
-  appendMembers,
-  compareValues,
-  decodeExact,
-  decodeExactListedInTurns,
-  encodeDocument,
-} from "../src/index.ts";
+import { ListedObject } from "../src/listed-object.ts";
+import { appendMembers, decodeExactListedInTurns } from "../src/document-members.ts";
+import { compareValues } from "../src/value-order.ts";
+import { decodeExact, encodeDocument } from "../src/index.ts";
 
 const turns = { wait: () => undefined };
 const wide = Object.fromEntries(Array.from({ length: 3000 }, (_, at) => [`k${at}`, [at]]));

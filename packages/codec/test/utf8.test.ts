@@ -1,4 +1,4 @@
-import { AssertionFailure } from "@kvs/env";
+import { AssertionFailure } from "@kvs/env/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";

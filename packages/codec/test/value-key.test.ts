@@ -7,22 +7,21 @@ import {
   Decimal128,
   type DocumentValue,
   Double,
-  EMPTY_ARRAY_KEY,
   Long,
   MinKey,
   compareBytes,
-  compareValues,
-  concatBytes,
-  decodeValueKey,
   encodeKey,
   encodeValueKey,
+} from "../src/index.ts";
+import { EMPTY_ARRAY_KEY, typeKeyRange, writeUtf8Key } from "../src/value-key.ts";
+import { compareValues, valueRank } from "../src/value-order.ts";
+import { concatBytes } from "../src/concat-bytes.ts";
+import {
+  decodeValueKey,
   isReadableKey,
   readValueKey,
-  typeKeyRange,
   valueKeyEnd,
-  valueRank,
-  writeUtf8Key,
-} from "../src/index.ts";
+} from "../src/value-key-decode.ts";
 import { exact, exactScalar, sign, text } from "./arbitrary.ts";
 import { ASCENDING } from "./ascending.ts";
 import { errorOf, fromHex, toHex } from "./hostile.ts";

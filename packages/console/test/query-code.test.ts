@@ -1,4 +1,4 @@
-import * as codec from "@kvs/codec";
+import * as codec from "@kvs/codec/internal";
 import { runInThisContext } from "node:vm";
 import { expect, test } from "vitest";
 import { queryAsTypeScript } from "../src/pages/data/query-code.ts";

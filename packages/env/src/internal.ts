@@ -1,4 +1,5 @@
-/** For the other packages of KVS. These names may change in any release. */
+/** The public names, and those for the other packages of KVS, which may change in any release. */
+export * from "./index.ts";
 export {
   argumentError,
   badArgument,
@@ -11,6 +12,7 @@ export {
   requireOneOf,
   requirePath,
 } from "./arguments.ts";
+export { AssertionFailure, assert, unreachable } from "./assert.ts";
 export {
   type CallChecks,
   type Check,
@@ -31,10 +33,41 @@ export {
   secretObjectWith,
   withChecks,
 } from "./call-checks.ts";
+export { eitherSignal, orCanceled, throwIfCanceled } from "./cancel-signal.ts";
+export { KEY_BYTES, NONCE_BYTES, TAG_BYTES } from "./ciphers.ts";
+export { scheduleUpkeep, within, yieldTurn } from "./clock.ts";
+export { closestName } from "./closest-name.ts";
+export { CompressedConnection } from "./compressed-connection.ts";
+export { CopyOnWriteDisk } from "./copy-on-write-disk.ts";
+export { describeValue, quote } from "./describe-value.ts";
+export { parentOf, syncParents, readFullyAt, readFullyAtSync, writeFullyAt } from "./disk.ts";
+export { durationMsOf } from "./duration.ts";
 export { endable } from "./endable.ts";
-export type { CacheGroup } from "./fair-cache.ts";
+export { fairLevel, type CacheGroup } from "./fair-cache.ts";
+export { FlushingDisk } from "./flushing-disk.ts";
+export { COMPRESSED_BYTES_MIN } from "./frame-pieces.ts";
+export { FreshMap } from "./fresh-map.ts";
+export { FreshSet } from "./fresh-set.ts";
+export { hashesOf } from "./hashes.ts";
+export { ignoreFailure } from "./ignore-failure.ts";
+export { INDEX_CACHES_BYTES } from "./index-caches.ts";
+export { withoutCode } from "./kvs-error.ts";
+export { sharedLastId } from "./last-id.ts";
+export {
+  FRAME_MAX_BYTES,
+  LONG_FRAME_BYTES,
+  HTTP_BODY_MAX_BYTES,
+  SEND_BUFFER_BYTES,
+  SEND_BUFFER_MAX_BYTES,
+} from "./network.ts";
+export { NonceSequence } from "./nonce-sequence.ts";
+export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
+export { pick, randomId, shuffle } from "./random.ts";
 export { RELEASE } from "./release.ts";
+export { parseShortcuts, shortcutNames, shortcutsOf } from "./shortcuts.ts";
 export { readFile, replaceFile } from "./small-files.ts";
+export { NOT_SAMPLED, endWith } from "./span.ts";
+export { DONE, type Steps, andThen, awaited, finish, inTurns } from "./steps.ts";
 export {
   SUBJECT_SHARE,
   SubjectTurns,
@@ -42,3 +75,7 @@ export {
   groupOfOwner,
   subjectOwner,
 } from "./subjects.ts";
+export { noTestHooks } from "./test-hooks.ts";
+export { noTrace } from "./trace.ts";
+export { TURN_BUDGET_MS } from "./turn-budget.ts";
+export { untilTrue } from "./until-true.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { CompressedConnection } from "../src/compressed-connection.ts";
 import {
-  CompressedConnection,
   type CompressionThread,
   type Connection,
   type ConnectionHandlers,

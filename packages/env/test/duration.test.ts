@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { durationMsOf } from "../src/index.ts";
+import { durationMsOf } from "../src/duration.ts";
 
 test.each([
   ["250ms", 250],

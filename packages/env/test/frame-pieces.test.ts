@@ -2,7 +2,8 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
 import { type CompressibleRange, FrameCutter, FrameJoiner } from "../src/frame-pieces.ts";
-import { type Compressors, LONG_FRAME_BYTES, createRandom } from "../src/index.ts";
+import { type Compressors, createRandom } from "../src/index.ts";
+import { LONG_FRAME_BYTES } from "../src/network.ts";
 import { deflaters, handThread, isSame, noise } from "./hand-compressors.ts";
 
 function cut(

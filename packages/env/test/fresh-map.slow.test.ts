@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { FreshMap, FreshSet, createRandom } from "../src/index.ts";
+import { FreshMap } from "../src/fresh-map.ts";
+import { FreshSet } from "../src/fresh-set.ts";
+import { createRandom } from "../src/index.ts";
 
 test("it answers as a Map does, however often entries come and go", () => {
   const random = createRandom(1);

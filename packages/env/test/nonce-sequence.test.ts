@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { NONCE_BYTES, NonceSequence, createRandom } from "@kvs/env";
+import { NONCE_BYTES } from "../src/ciphers.ts";
+import { NonceSequence } from "../src/nonce-sequence.ts";
+import { createRandom } from "@kvs/env";
 
 function nonces(sequence: NonceSequence, count: number): string[] {
   const target = new Uint8Array(NONCE_BYTES);

@@ -1,22 +1,7 @@
 export { atOnce } from "@kvs/env";
-export {
-  type CellRange,
-  type Grid,
-  ancestorsOf,
-  cellInGrid,
-  cellOfPoint,
-  rangesOf,
-} from "./cells.ts";
-export { coverRegion, coverRegionInGrid, coverShape, coverShapeInSlices } from "./covering.ts";
-export { type NearCell, NearCells } from "./near-cells.ts";
-export {
-  POSITIONS_MAX,
-  readLeadingPair,
-  readPair,
-  readPoint,
-  readShape,
-  readShapeInSlices,
-} from "./read-shape.ts";
+export { type CellRange, ancestorsOf, rangesOf } from "./cells.ts";
+export { coverRegion, coverShape, coverShapeInSlices } from "./covering.ts";
+export { readShape, readShapeInSlices } from "./read-shape.ts";
 export {
   type FlatRegion,
   type Region,
@@ -28,6 +13,6 @@ export {
   relates,
   relatesInSlices,
 } from "./region.ts";
-export { type Figure, type Point, type Shape, anglesFrom, flatDistance } from "./shape.ts";
-export { EARTH_RADIUS_METERS, type Position, isOnEarth } from "./vector.ts";
+export { type Figure, type Point, type Shape, anglesFrom } from "./shape.ts";
+export { EARTH_RADIUS_METERS, type Position } from "./vector.ts";
 export { type GeoErrorCode, WorkLimit } from "./work-limit.ts";

@@ -13,7 +13,7 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Sliced, atOnce } from "@kvs/env";
 import { EdgeList, type Path } from "./edge-list.ts";
 import { type Edge } from "./edge.ts";

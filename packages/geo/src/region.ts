@@ -1,5 +1,5 @@
-import { type DocumentValue, entriesIn, isDocument } from "@kvs/codec";
-import { type Sliced, atOnce, unreachable } from "@kvs/env";
+import { type DocumentValue, entriesIn, isDocument } from "@kvs/codec/internal";
+import { type Sliced, atOnce, unreachable } from "@kvs/env/internal";
 import { TOUCH } from "./edge.ts";
 import { FlatPolygon } from "./flat-polygon.ts";
 import {

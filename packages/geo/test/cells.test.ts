@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { cellAt } from "../src/cells.ts";
-import { ancestorsOf, cellInGrid, cellOfPoint, rangesOf } from "../src/index.ts";
+import { cellAt, cellInGrid, cellOfPoint } from "../src/cells.ts";
+import { ancestorsOf, rangesOf } from "../src/index.ts";
 
 // The tokens are those of the library s2js at level 24.
 test.each([

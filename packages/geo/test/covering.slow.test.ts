@@ -5,15 +5,14 @@ import {
   type Point,
   type SphereRegion,
   ancestorsOf,
-  cellInGrid,
-  cellOfPoint,
   coverRegion,
-  coverRegionInGrid,
   coverShape,
-  flatDistance,
   rangesOf,
   relates,
 } from "../src/index.ts";
+import { cellInGrid, cellOfPoint } from "../src/cells.ts";
+import { coverRegionInGrid } from "../src/covering.ts";
+import { flatDistance } from "../src/shape.ts";
 import {
   drawAngle,
   drawPlace,

@@ -1,13 +1,7 @@
 import { type DocumentValue, Double } from "@kvs/codec";
 import { expect, test } from "vitest";
-import {
-  POSITIONS_MAX,
-  WorkLimit,
-  readPoint,
-  readRegion,
-  readShape,
-  relates,
-} from "../src/index.ts";
+import { POSITIONS_MAX, readPoint } from "../src/read-shape.ts";
+import { WorkLimit, readRegion, readShape, relates } from "../src/index.ts";
 import {
   STRICT,
   line,

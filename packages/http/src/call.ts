@@ -1,5 +1,10 @@
-import { type DocumentValue, type ExtendedJson, UnfitValue, parseIsoDate } from "@kvs/codec";
-import { type Environment, NOT_SAMPLED } from "@kvs/env";
+import {
+  type DocumentValue,
+  type ExtendedJson,
+  UnfitValue,
+  parseIsoDate,
+} from "@kvs/codec/internal";
+import { type Environment, NOT_SAMPLED } from "@kvs/env/internal";
 import {
   type Collection,
   DEFAULT_DATABASE,
@@ -17,7 +22,7 @@ import {
   checkReadOptions,
   versionOfMoment,
   tooLateForHttp,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Cursors } from "./cursors.ts";
 import { type Condition, TagWitness } from "./entity-tags.ts";
 import type { EventStreams } from "./event-streams.ts";

@@ -6,7 +6,7 @@
  * 2. A commit too large for one step comes in several events. Each but the last has `isPartial`, and an id within the commit.
  * 3. A heartbeat is a comment with an id, so that a quiet stream stays within what the log keeps.
  */
-import { type ExtendedJson, decodeExact, decodeKey, memberOf } from "@kvs/codec";
+import { type ExtendedJson, decodeExact, decodeKey, memberOf } from "@kvs/codec/internal";
 import { type CancelSignal, isKvsError } from "@kvs/env";
 import {
   CHANGES_WAIT_MS,
@@ -17,7 +17,7 @@ import {
   type RawChanges,
   type WatchRequest,
   readChanges,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Asked, Call } from "./call.ts";
 import type { Events } from "./event-streams.ts";
 import { Data, jsonOf } from "./reply.ts";

@@ -5,7 +5,7 @@ import {
   badArgument,
   checkedClaims,
   executorAs,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Members, parseJson } from "./request-input.ts";
 
 /** These differ between two JWTs that say the same of their subject. */

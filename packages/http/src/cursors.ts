@@ -2,14 +2,19 @@
  * Long answers, in pages. Each page has a cursor of its own, which works once. A caller who repeats a request after a lost
  * answer is therefore refused, and never skips a page without knowing.
  */
-import { type DocumentValue, type ExtendedJson, decodeExact, decodeExactInto } from "@kvs/codec";
+import {
+  type DocumentValue,
+  type ExtendedJson,
+  decodeExact,
+  decodeExactInto,
+} from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Environment,
   MemoryBudget,
   isKvsError,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
@@ -26,7 +31,7 @@ import {
   OpenBatches,
   protocolError,
   tooLateForHttp,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Asked, Call } from "./call.ts";
 import { type Held, Holdings } from "./holdings.ts";
 import { type Reply, jsonOf } from "./reply.ts";

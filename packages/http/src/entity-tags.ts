@@ -11,9 +11,9 @@
  * 3. `If-Match` also takes a bare version, such as a document's `_version`.
  * 4. The database shows a write its row under the row's lock, so nothing comes between the check and the write.
  */
-import { crc32, encodeUtf8 } from "@kvs/codec";
+import { crc32, encodeUtf8 } from "@kvs/codec/internal";
 import type { HttpRequest } from "@kvs/env";
-import { type RowWitness, type WitnessedRow, protocolError } from "@kvs/protocol";
+import { type RowWitness, type WitnessedRow, protocolError } from "@kvs/protocol/internal";
 import { badRequest } from "./errors.ts";
 import type { CompleteRoute } from "./route.ts";
 

@@ -6,7 +6,7 @@
  * 3. A stream waits out an election. A node that finds no leader for longer ends it, so that the reader can try another node.
  * 4. `EventSource` gives up for good at any status but 200 (9.2.3). So a refusal that may pass is sent to it as a stream.
  */
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   CancelSource,
@@ -17,7 +17,12 @@ import {
   isKvsError,
   sleep,
 } from "@kvs/env";
-import { type Executor, type GatewayUse, protocolError, retryAfterMsOf } from "@kvs/protocol";
+import {
+  type Executor,
+  type GatewayUse,
+  protocolError,
+  retryAfterMsOf,
+} from "@kvs/protocol/internal";
 import type { Asked, Call } from "./call.ts";
 import { withAskedClaims } from "./claims.ts";
 import { httpError, statusOf } from "./errors.ts";

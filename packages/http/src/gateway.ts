@@ -14,14 +14,14 @@ import {
   TurnBudget,
   isKvsError,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   DEFAULT_DATABASE,
   type DatabaseExecutor,
   type HttpExchange,
   type HttpGateway,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Asked, Call, type Services } from "./call.ts";
 import { withAskedClaims } from "./claims.ts";
 import { EventStreams, refusalAsStream } from "./event-streams.ts";

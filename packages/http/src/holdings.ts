@@ -6,7 +6,7 @@
  *    and a ruled one must have the same claims, because the thing keeps the guards of the one that opened it.
  * 3. A thing is released when it is over, or when the login that has opened it ends.
  */
-import { decodeUtf8, encodeUtf8, fromHex, isUtf8, toHex } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8, fromHex, isUtf8, toHex } from "@kvs/codec/internal";
 import { type Random } from "@kvs/env";
 import { type HttpCaller } from "@kvs/protocol";
 import { lastingClaims } from "./claims.ts";

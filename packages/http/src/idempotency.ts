@@ -13,14 +13,14 @@
  * 5. A kept answer passes no guard, and may show stored data. If its caller could read them, it needs that right again.
  *    If rules have shown them to a JWT, the same claims will do.
  */
-import { decodeDocument, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
-import { KvsError, hashesOf, isKvsError, sleep, withoutCode } from "@kvs/env";
+import { decodeDocument, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
+import { KvsError, hashesOf, isKvsError, sleep, withoutCode } from "@kvs/env/internal";
 import {
   type DatabaseExecutor,
   type RetryableWrite,
   type TransactionExecutor,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Asked, traceOf } from "./call.ts";
 import { lastingClaims } from "./claims.ts";
 import { badRequest, httpError, statusOf } from "./errors.ts";

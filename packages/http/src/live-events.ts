@@ -2,7 +2,7 @@
  * A live query as server-sent events. The steps of the node pass through as they are: to compare results, the gateway would
  * have to hold one for each stream. The `id` of an event is the reader's position, `VERSION:TOKEN`.
  */
-import { type ExtendedJson, decodeExact } from "@kvs/codec";
+import { type ExtendedJson, decodeExact } from "@kvs/codec/internal";
 import { type CancelSignal } from "@kvs/env";
 import {
   type Executor,
@@ -12,7 +12,7 @@ import {
   type LivePosition,
   type QueryFields,
   type ReadOptions,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Call } from "./call.ts";
 import { type Events, HEARTBEAT_MS } from "./event-streams.ts";
 import { Data, jsonOf } from "./reply.ts";

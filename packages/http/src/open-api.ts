@@ -1,4 +1,4 @@
-import { REQUEST_FORMATS } from "@kvs/protocol";
+import { REQUEST_FORMATS } from "@kvs/protocol/internal";
 import { ERROR } from "./reply.ts";
 import type { CompleteRoute } from "./route.ts";
 import { ROUTES, ROUTES_BY_TAG } from "./routes/routes.ts";

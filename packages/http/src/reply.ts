@@ -1,7 +1,12 @@
 /** What a route answers, and how that becomes bytes. Stored text appears only within JSON, or percent-encoded. */
-import { type ExtendedJson, encodeUtf8, entriesOf, isDocument, toJson } from "@kvs/codec";
-import { type HttpBodyStream, type HttpResponse, type KvsError, withoutCode } from "@kvs/env";
-import { retryAfterMsOf } from "@kvs/protocol";
+import { type ExtendedJson, encodeUtf8, entriesOf, isDocument, toJson } from "@kvs/codec/internal";
+import {
+  type HttpBodyStream,
+  type HttpResponse,
+  type KvsError,
+  withoutCode,
+} from "@kvs/env/internal";
+import { retryAfterMsOf } from "@kvs/protocol/internal";
 import { type Tagged, tagOf } from "./entity-tags.ts";
 import { statusOf } from "./errors.ts";
 import { FLAG, OBJECT, type Schema, TEXT, choice, described, output } from "./schema.ts";

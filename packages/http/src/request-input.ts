@@ -7,8 +7,14 @@ import {
   fromJson,
   fromJsonInTurns,
   isUtf8,
-} from "@kvs/codec";
-import { type HttpRequest, Mutex, type TurnBudget, isKvsError, withoutCode } from "@kvs/env";
+} from "@kvs/codec/internal";
+import {
+  type HttpRequest,
+  Mutex,
+  type TurnBudget,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env/internal";
 import { type HttpGateway } from "@kvs/protocol";
 import { badRequest, httpError } from "./errors.ts";
 import type { CompleteRoute } from "./route.ts";

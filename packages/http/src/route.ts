@@ -2,7 +2,7 @@
  * A route gives one request of the table in `@kvs/protocol` a URL. What that table says of the request is not said again: whether
  * the leader answers it, whether it takes a transaction, an idempotency key or a consistency, and which access it needs.
  */
-import { type HttpExchange, REQUEST_FORMATS, type RequestType } from "@kvs/protocol";
+import { type HttpExchange, REQUEST_FORMATS, type RequestType } from "@kvs/protocol/internal";
 import type { Call } from "./call.ts";
 import type { Reply } from "./reply.ts";
 import { type Fields, type Schema, TEXT, choice, described } from "./schema.ts";

@@ -1,6 +1,6 @@
 /** The part of JSON Schema in which routes describe their input and their answers. One description checks and documents. */
-import { type DocumentValue, entriesOf, isDocument, toPlain } from "@kvs/codec";
-import { closestName } from "@kvs/env";
+import { type DocumentValue, entriesOf, isDocument, toPlain } from "@kvs/codec/internal";
+import { closestName } from "@kvs/env/internal";
 import { badRequest } from "./errors.ts";
 
 type JsonType = "string" | "integer" | "number" | "boolean" | "array" | "object" | "null";

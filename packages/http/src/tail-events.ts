@@ -1,5 +1,5 @@
 /** A tailable cursor as server-sent events. The `id` of an event is the reader's position, `COLLECTION:AFTER:PROOF`. */
-import { type ExtendedJson } from "@kvs/codec";
+import { type ExtendedJson } from "@kvs/codec/internal";
 import { type CancelSignal } from "@kvs/env";
 import {
   CURSOR_BATCH_BYTES,
@@ -12,7 +12,7 @@ import {
   type RequestOf,
   TAIL_WAIT_MS,
   objectOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Call } from "./call.ts";
 import { exactDocument } from "./cursors.ts";
 import { badRequest } from "./errors.ts";

@@ -5,7 +5,7 @@ import {
   type TransactionExecutor,
   type TransactionOptions,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Asked, Call } from "./call.ts";
 import { withAskedClaims } from "./claims.ts";
 import { type Held, Holdings } from "./holdings.ts";

@@ -1,6 +1,6 @@
-import { MemoryBudget, hashesOf } from "@kvs/env";
+import { MemoryBudget, hashesOf } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { readAudit } from "@kvs/server";
+import { readAudit } from "@kvs/server/internal";
 import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { connect } from "node:net";

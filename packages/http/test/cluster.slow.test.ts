@@ -1,5 +1,5 @@
 /** Three nodes in a simulation, with virtual time. */
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
 import { Simulation } from "@kvs/sim";

@@ -1,4 +1,4 @@
-import { REQUEST_FORMATS } from "@kvs/protocol";
+import { REQUEST_FORMATS } from "@kvs/protocol/internal";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { expect, test } from "vitest";
 import { ROUTES, WITHOUT_ROUTE } from "../src/routes/routes.ts";

@@ -1,8 +1,8 @@
 /** A witness, a read replica and the deadline, in a simulation. */
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, sleep } from "@kvs/env";
 import { CLUSTER_VERSION } from "@kvs/protocol";
-import { ReadReplica, ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
+import { ReadReplica, ReplicatedNode, Server, type ServerOptions } from "@kvs/server/internal";
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { createHttpGateway } from "../src/index.ts";

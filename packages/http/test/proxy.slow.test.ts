@@ -1,9 +1,9 @@
 /** The test is the proxy here: it sends a proxy's headers from 127.0.0.1. */
-import { decodeUtf8 } from "@kvs/codec";
+import { decodeUtf8 } from "@kvs/codec/internal";
 import { sleep } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { NetworkTls, ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
-import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim";
+import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim/internal";
 import { createHmac } from "node:crypto";
 import { expect, test, vi } from "vitest";
 import { createHttpGateway } from "../src/index.ts";

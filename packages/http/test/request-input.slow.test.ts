@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type HttpRequest } from "@kvs/env";
 import { expect, test } from "vitest";
 import { BodyReader } from "../src/request-input.ts";

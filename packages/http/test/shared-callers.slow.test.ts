@@ -1,8 +1,8 @@
 /** Requests share a caller only if their logins are equal. Time is simulated, so no sweep ends a caller between two requests by chance. */
-import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
 import { type HttpResponse, sleep } from "@kvs/env";
 import { NetworkTls, ReplicatedNode, Server } from "@kvs/server";
-import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim";
+import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { createHttpGateway } from "../src/index.ts";
 import { type Headers, ROOT, SMALL_STORE, WITH_ROOT, basic } from "./world.ts";

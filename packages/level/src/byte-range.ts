@@ -1,4 +1,4 @@
-import { KEY_BYTES_MAX, type ScanRange } from "@kvs/txn";
+import { KEY_BYTES_MAX, type ScanRange } from "@kvs/txn/internal";
 import { compareBytes } from "@kvs/codec";
 
 /** Bounds as `abstract-level` hands them over, encoded. */

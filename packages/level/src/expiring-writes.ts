@@ -7,7 +7,7 @@
  * other writes need not look for the row. Releases that do not know the tree ignore it.
  */
 import { compareBytes } from "@kvs/codec";
-import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import { type Entry, type Mutation, type Store } from "@kvs/txn";
 
 const TREE_NAME = "level-expiry";

@@ -4,16 +4,16 @@ import {
   Store,
   type StoreOptions,
   type StoreStats,
+  refuseServerFolder,
   storePaths,
-} from "@kvs/txn";
-import { refuseServerFolder } from "@kvs/txn/internal";
+} from "@kvs/txn/internal";
 import {
   type AbstractClearOptions,
   type AbstractDatabaseOptions,
   AbstractLevel,
   AbstractSnapshot,
 } from "abstract-level";
-import { type Environment, KvsError, assert } from "@kvs/env";
+import { type Environment, KvsError, assert } from "@kvs/env/internal";
 import { type ByteBounds, toByteRange } from "./byte-range.ts";
 import { CheckedSublevel, checkClearBounds } from "./clear-bounds.ts";
 import { type ExpiringMutation, ExpiringWrites } from "./expiring-writes.ts";

@@ -1,5 +1,5 @@
 import { type Environment, createRandom, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Keyv } from "keyv";
 import { Keyv as Keyv5 } from "keyv-5";
 import { expect, test } from "vitest";

@@ -1,6 +1,6 @@
 import { MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { KEY_BYTES_MAX, Store } from "@kvs/txn";
+import { KEY_BYTES_MAX, Store } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { StoreLevel } from "../src/index.ts";
 import { inMemory } from "./databases.ts";

@@ -1,5 +1,5 @@
 import { type Environment, MemoryDisk } from "@kvs/env";
-import { createNodeEnvironment, withoutLinks } from "@kvs/node";
+import { createNodeEnvironment, withoutLinks } from "@kvs/node/internal";
 import { StoreLevel, type StoreLevelOptions, type StoreOpenOptions } from "../src/store-level.ts";
 
 /** The location that means: keep everything in memory. */

@@ -8,7 +8,7 @@
  * 4. Greetings and logins are never answered compressed, which would let lengths tell of secrets.
  * 5. They are short after a login, too: no rate holds for them, and a `hello` keeps its memory for as long as it waits.
  */
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import {
   AssertionFailure,
   CancelSource,
@@ -17,14 +17,14 @@ import {
   TurnBudget,
   eitherSignal,
   isKvsError,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type GatewayClient,
   type GatewayCommandKind,
   type GatewayOperation,
   checkDatabaseName,
   toKvsError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, CommandBody, Reply } from "./command.ts";
 import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";

@@ -12,8 +12,8 @@
  *
  * Source: "Server Fail Points" in unified-test-format.md of mongodb/specifications.
  */
-import { type DocumentValue, encodeBase64, entriesOf, isDocument } from "@kvs/codec";
-import { type Environment, quote, sleep } from "@kvs/env";
+import { type DocumentValue, encodeBase64, entriesOf, isDocument } from "@kvs/codec/internal";
+import { type Environment, quote, sleep } from "@kvs/env/internal";
 import type { GatewayClient } from "@kvs/protocol";
 import type { Command, Reply } from "./command.ts";
 import { requireAdmin } from "./commands/catalog.ts";

@@ -12,7 +12,7 @@
  *
  * Source: server-discovery-and-monitoring.md and server-monitoring.md of mongodb/specifications.
  */
-import { type DocumentValue, ObjectId, toDate, toPlain } from "@kvs/codec";
+import { type DocumentValue, ObjectId, toDate, toPlain } from "@kvs/codec/internal";
 import type { CancelSignal, Environment } from "@kvs/env";
 import type { GatewayCluster, GatewayMember, MemberRole } from "@kvs/protocol";
 import type { CommandBody, Reply } from "./command.ts";

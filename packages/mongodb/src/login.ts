@@ -9,9 +9,9 @@
  *
  * Source: auth.md and handshake.md of mongodb/specifications.
  */
-import { type DocumentValue, decodeUtf8, encodeUtf8, isUtf8, toPlain } from "@kvs/codec";
-import { type KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
-import { type GatewayClient, type GatewayScram, splitHeldRole } from "@kvs/protocol";
+import { type DocumentValue, decodeUtf8, encodeUtf8, isUtf8, toPlain } from "@kvs/codec/internal";
+import { type KvsError, isKvsError, quote, withoutCode } from "@kvs/env/internal";
+import { type GatewayClient, type GatewayScram, splitHeldRole } from "@kvs/protocol/internal";
 import type { Reply } from "./command.ts";
 import { mongoError } from "./commands/errors.ts";
 import { numberIn } from "./commands/members.ts";

@@ -1,6 +1,6 @@
 /** The server parameters of MongoDB that tests read with `getParameter`, and change with `setParameter`. */
 import type { DocumentValue } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import { mongoError } from "./commands/errors.ts";
 import { numberIn } from "./commands/members.ts";
 

@@ -1,4 +1,4 @@
-import { type AuditRecord, readAudit } from "@kvs/server";
+import { type AuditRecord, readAudit } from "@kvs/server/internal";
 import { type Binary, type Document, Long, UUID } from "bson";
 import { expect, test } from "vitest";
 import { Handlers } from "../src/commands/handlers.ts";

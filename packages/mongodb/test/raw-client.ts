@@ -1,5 +1,10 @@
-import { type Environment, hashesOf } from "@kvs/env";
-import { type AccountChange, ScramClient, saltPassword, scramVerifier } from "@kvs/protocol";
+import { type Environment, hashesOf } from "@kvs/env/internal";
+import {
+  type AccountChange,
+  ScramClient,
+  saltPassword,
+  scramVerifier,
+} from "@kvs/protocol/internal";
 import { type Binary, type Document, deserialize, serialize } from "bson";
 import { once } from "node:events";
 import { type Socket, connect } from "node:net";

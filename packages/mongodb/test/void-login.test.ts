@@ -1,4 +1,4 @@
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { failure } from "../src/sessions/numbering.ts";
 

@@ -11,7 +11,7 @@ import { posix } from "node:path";
 import { type SystemFiles, readMounts, readSystemFile } from "./mounts.ts";
 
 /** Where the limits are read. */
-export interface LimitSources {
+interface LimitSources {
   readonly read: SystemFiles;
   /** What `process.constrainedMemory()` says: 0 or a number beyond any machine if it knows no limit. */
   readonly constrainedBytes: number;

@@ -6,7 +6,7 @@ import {
   NONCE_BYTES,
   TAG_BYTES,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type KeyObject, createCipheriv, createDecipheriv, createSecretKey } from "node:crypto";
 
 const ALGORITHM = "aes-256-gcm";

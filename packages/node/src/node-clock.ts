@@ -14,7 +14,7 @@
  *    turn, a heartbeat behind the timeouts of a thousand connections would wait for a thousand turns, which on a busy server is
  *    many seconds.
  */
-import { type Clock, TURN_BUDGET_MS, type Timer, assert } from "@kvs/env";
+import { type Clock, TURN_BUDGET_MS, type Timer, assert } from "@kvs/env/internal";
 import {
   clearImmediate,
   clearTimeout,

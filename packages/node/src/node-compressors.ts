@@ -21,7 +21,7 @@ import {
   KvsError,
   type StandardCompressor,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { promisify } from "node:util";
 import {
   constants,

@@ -11,7 +11,7 @@ import {
   noTestHooks,
   noTrace,
   sharedLastId,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { readFileSync } from "node:fs";
 import { nodeCiphers } from "./node-ciphers.ts";
 import { NodeClock } from "./node-clock.ts";

@@ -1,4 +1,4 @@
-import { type Random, assert } from "@kvs/env";
+import { type Random, assert } from "@kvs/env/internal";
 import { randomFillSync } from "node:crypto";
 
 /** Bytes drawn from the generator at once: a call for four bytes costs as much as for these. */

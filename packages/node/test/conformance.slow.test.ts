@@ -1,4 +1,4 @@
-import { noTrace } from "@kvs/env";
+import { noTrace } from "@kvs/env/internal";
 import { clockConformance, diskConformance, networkConformance } from "@kvs/sim";
 import { type NetworkTlsSubject } from "@kvs/sim";
 import { beforeAll, test } from "vitest";

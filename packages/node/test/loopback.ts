@@ -6,7 +6,7 @@ import {
   type Listener,
   type Trace,
   noTrace,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { once } from "node:events";
 import { type Socket, connect } from "node:net";
 import { afterAll, beforeAll, onTestFinished } from "vitest";

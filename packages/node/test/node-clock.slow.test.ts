@@ -1,4 +1,4 @@
-import { AssertionFailure, sleep, yieldTurn } from "@kvs/env";
+import { AssertionFailure, sleep, yieldTurn } from "@kvs/env/internal";
 import { spawnSync } from "node:child_process";
 import { expect, test, vi } from "vitest";
 import { NodeClock } from "../src/node-clock.ts";

@@ -1,4 +1,4 @@
-import { noTestHooks, noTrace } from "@kvs/env";
+import { noTestHooks, noTrace } from "@kvs/env/internal";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-import { AssertionFailure } from "@kvs/env";
+import { AssertionFailure } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { NodeRandom } from "../src/node-random.ts";
 

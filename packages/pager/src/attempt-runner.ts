@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type FrameCache } from "./frame-cache.ts";
 import { NO_PAGE, type PageId } from "./page-id.ts";
 import { type PageLoader } from "./page-loader.ts";

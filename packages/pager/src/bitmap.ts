@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { PAGE_BYTES, PAGE_HEADER_BYTES } from "./page-header.ts";
 import { type PageId } from "./page-id.ts";
 import { type PageView } from "./page-view.ts";

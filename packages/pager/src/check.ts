@@ -1,4 +1,10 @@
-import { type DataKeys, type Environment, type File, isKvsError, readFullyAt } from "@kvs/env";
+import {
+  type DataKeys,
+  type Environment,
+  type File,
+  isKvsError,
+  readFullyAt,
+} from "@kvs/env/internal";
 import { BITMAP_BITS, FIRST_BITMAP_PAGE, hasBit } from "./bitmap.ts";
 import { HEADER_COPIES, type PageFileHeader } from "./file-header.ts";
 import { readFileHeader } from "./page-file.ts";

@@ -1,4 +1,4 @@
-import { writeFullyAt } from "@kvs/env";
+import { writeFullyAt } from "@kvs/env/internal";
 import { type FreeSpace } from "./free-space.ts";
 import { type PageFile } from "./page-file.ts";
 import { PAGE_BYTES } from "./page-header.ts";

@@ -1,4 +1,4 @@
-import { KvsError, assert, writeFullyAt } from "@kvs/env";
+import { KvsError, assert, writeFullyAt } from "@kvs/env/internal";
 import { BITMAP_BITS, type Extent, FIRST_BITMAP_PAGE, bitOf } from "./bitmap.ts";
 import { type PageFile } from "./page-file.ts";
 import { PAGE_BYTES, PAGE_HEADER_BYTES, pageIdOf, setPageLsn } from "./page-header.ts";

@@ -1,5 +1,5 @@
-import { FIRST_FORMAT } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { FIRST_FORMAT } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { BITMAP_BITS } from "./bitmap.ts";
 import { PAGE_BYTES, PAGE_HEADER, PAGE_HEADER_BYTES, PAGE_TYPE_OFFSET } from "./page-header.ts";
 import { PAGE_ID_OFFSET, PAGE_LSN_OFFSET } from "./page-header.ts";

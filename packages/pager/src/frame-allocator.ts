@@ -1,4 +1,4 @@
-import { type Environment, FreshSet, type KvsError, assert } from "@kvs/env";
+import { type Environment, FreshSet, type KvsError, assert } from "@kvs/env/internal";
 import { type FrameCache } from "./frame-cache.ts";
 import { type Frame } from "./page-miss.ts";
 import { type WriteBack } from "./write-back.ts";

@@ -1,4 +1,4 @@
-import { ManyFields, assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env/internal";
 import { PAGE_BYTES, PAGE_LSN_OFFSET, clearPage } from "./page-header.ts";
 import { type PageId, type PageLsn } from "./page-id.ts";
 import { type Frame } from "./page-miss.ts";

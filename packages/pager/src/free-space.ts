@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { BITMAP_BITS, FIRST_BITMAP_PAGE, type Extent, bitOf, hasBit } from "./bitmap.ts";
 import { HEADER_COPIES } from "./file-header.ts";
 import { PAGE_HEADER_BYTES, PAGE_BYTES, PAGE_BITMAP, pageType } from "./page-header.ts";

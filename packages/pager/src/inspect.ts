@@ -1,5 +1,5 @@
-import { type HexdumpNote, hexdump } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { type HexdumpNote, hexdump } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import {
   FLAG_AUTHENTICATED,
   PAGE_BITMAP,

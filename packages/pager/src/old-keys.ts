@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { HEADER_COPIES } from "./file-header.ts";
 import { type PageId } from "./page-id.ts";
 import { findPageFault, sealedKeyOf } from "./page-seal.ts";

@@ -1,4 +1,4 @@
-import { newestFormat } from "@kvs/codec";
+import { newestFormat } from "@kvs/codec/internal";
 import {
   type Environment,
   type File,
@@ -8,7 +8,7 @@ import {
   parentOf,
   readFullyAt,
   writeFullyAt,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   HEADER_COPIES,
   type PageFileHeader,

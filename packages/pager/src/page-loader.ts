@@ -1,4 +1,4 @@
-import { type Environment, FreshMap, KvsError, TurnBudget, readFullyAt } from "@kvs/env";
+import { type Environment, FreshMap, KvsError, TurnBudget, readFullyAt } from "@kvs/env/internal";
 import { HEADER_COPIES } from "./file-header.ts";
 import { type FrameCache } from "./frame-cache.ts";
 import { type PageFile } from "./page-file.ts";

@@ -1,5 +1,5 @@
-import { crc32, readU32 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { crc32, readU32 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import {
   FLAG_AUTHENTICATED,
   FLAG_SEALED,

@@ -7,7 +7,7 @@ import {
   NonceSequence,
   TAG_BYTES,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   FLAG_AUTHENTICATED,
   FLAG_SEALED,

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type PageId } from "./page-id.ts";
 import { type Frame } from "./page-miss.ts";
 

@@ -8,7 +8,7 @@
  * 2. The page must be settled before that read: in use, clean, and not being written. By rule 1 it stays so.
  * 3. Checkpoints write headers at any time, so a copy of the header counts only if none was written during the read.
  */
-import { isKvsError, readFullyAt } from "@kvs/env";
+import { isKvsError, readFullyAt } from "@kvs/env/internal";
 import { HEADER_COPIES } from "./file-header.ts";
 import { type FrameCache } from "./frame-cache.ts";
 import { type FreeSpace } from "./free-space.ts";

@@ -1,9 +1,10 @@
 /** The checks of a user's arguments, for `openPager` and its pager. */
-import { FIRST_FORMAT, newestFormat } from "@kvs/codec";
-import { type Environment, KvsError } from "@kvs/env";
+import { FIRST_FORMAT, newestFormat } from "@kvs/codec/internal";
 import {
   type CallChecks,
   type Check,
+  type Environment,
+  KvsError,
   aBoolean,
   aSynchronousFunction,
   badArgument,

@@ -1,4 +1,4 @@
-import { type Environment, KvsError, assert } from "@kvs/env";
+import { type Environment, KvsError, assert } from "@kvs/env/internal";
 import { AttemptRunner } from "./attempt-runner.ts";
 import { eraseFreePages } from "./erase-free-pages.ts";
 import { FileExtension } from "./file-extension.ts";

@@ -1,4 +1,10 @@
-import { type Clock, type Environment, type File, isKvsError, readFullyAtSync } from "@kvs/env";
+import {
+  type Clock,
+  type Environment,
+  type File,
+  isKvsError,
+  readFullyAtSync,
+} from "@kvs/env/internal";
 import { EvictionWatch } from "./eviction-watch.ts";
 import { PAGE_BYTES } from "./page-header.ts";
 import { type PageId } from "./page-id.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { BITMAP_BITS, type Extent } from "./bitmap.ts";
 
 const WORD_BITS = 32;

@@ -1,4 +1,4 @@
-import { type File, KvsError, readFullyAt, readFullyAtSync } from "@kvs/env";
+import { type File, KvsError, readFullyAt, readFullyAtSync } from "@kvs/env/internal";
 import { PAGE_BYTES } from "./page-header.ts";
 import { type PageId } from "./page-id.ts";
 

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type FreeSpace } from "./free-space.ts";
 import { type PageFile } from "./page-file.ts";
 import { type PageId } from "./page-id.ts";

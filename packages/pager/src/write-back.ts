@@ -9,7 +9,7 @@ import {
   isKvsError,
   writeFullyAt,
   yieldTurn,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type FrameCache } from "./frame-cache.ts";
 import { type LogGate } from "./log-gate.ts";
 import { type PageFile } from "./page-file.ts";

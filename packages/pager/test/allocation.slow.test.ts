@@ -1,17 +1,14 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { BITMAP_BITS, bitOf, bitmapPageOf, setBits } from "../src/bitmap.ts";
 import {
-  BITMAP_BITS,
   PAGE_BITMAP,
   type PageId,
   PageView,
   type Pager,
   type Extent,
-  bitOf,
-  bitmapPageOf,
   formatPage,
-  setBits,
   toPageId,
   toPageLsn,
 } from "../src/index.ts";

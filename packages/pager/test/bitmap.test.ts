@@ -1,13 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  BITMAP_BITS,
-  PageView,
-  bitOf,
-  bitmapPageOf,
-  hasBit,
-  setBits,
-  toPageId,
-} from "../src/index.ts";
+import { BITMAP_BITS, bitOf, bitmapPageOf, hasBit, setBits } from "../src/bitmap.ts";
+import { PageView, toPageId } from "../src/index.ts";
 
 test("every page has one bit, on a bitmap page of its region", () => {
   expect(bitmapPageOf(toPageId(0))).toBe(2);

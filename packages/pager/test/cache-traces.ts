@@ -1,4 +1,4 @@
-import { type Random, shuffle } from "@kvs/env";
+import { type Random, shuffle } from "@kvs/env/internal";
 import { toPageId } from "../src/index.ts";
 import { Replacement } from "../src/replacement.ts";
 

@@ -1,14 +1,7 @@
 import { expect, test } from "vitest";
-import {
-  PAGE_BITMAP,
-  PAGE_LEAF,
-  PageView,
-  formatPage,
-  setBits,
-  toPageId,
-  toPageLsn,
-  verifyPages,
-} from "../src/index.ts";
+import { PAGE_BITMAP, PAGE_LEAF, PageView, formatPage, toPageId, toPageLsn } from "../src/index.ts";
+import { setBits } from "../src/bitmap.ts";
+import { verifyPages } from "../src/check.ts";
 import { sealPage, writeChecksum } from "../src/page-seal.ts";
 import {
   FILE_ID,

@@ -1,5 +1,5 @@
 import { type Environment, sleep } from "@kvs/env";
-import { Simulation, forEachSeedAsync } from "@kvs/sim";
+import { Simulation, forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {

@@ -1,5 +1,5 @@
 import { KvsError, createRandom } from "@kvs/env";
-import { type DiskVerdict, forEachSeedAsync } from "@kvs/sim";
+import { type DiskVerdict, forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import {
@@ -10,10 +10,10 @@ import {
   type Pager,
   formatPage,
   pageLsn,
-  setBits,
   toPageId,
   toPageLsn,
 } from "../src/index.ts";
+import { setBits } from "../src/bitmap.ts";
 import { writeChecksum } from "../src/page-seal.ts";
 import {
   FILE_ID,

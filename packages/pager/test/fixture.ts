@@ -15,7 +15,7 @@ import {
   Simulation,
   instantContext,
   toyCiphers,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import {
   type LogGate,
   PAGE_HEADER_BYTES,

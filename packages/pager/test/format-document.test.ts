@@ -1,4 +1,4 @@
-import { hexdump } from "@kvs/codec";
+import { hexdump } from "@kvs/codec/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { createDecipheriv } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -6,21 +6,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { decodeFileHeader, encodeFileHeader } from "../src/file-header.ts";
+import { BITMAP_BITS, hasBit, setBits } from "../src/bitmap.ts";
 import {
-  BITMAP_BITS,
   PAGE_BITMAP,
   PAGE_BYTES,
   PAGE_HEADER_BYTES,
   PAGE_LEAF,
   PageView,
   formatPage,
-  hasBit,
   pageLsn,
-  setBits,
-  setPageLsn,
   toPageId,
   toPageLsn,
 } from "../src/index.ts";
+import { setPageLsn } from "../src/page-header.ts";
 import { findPageFault, sealPage } from "../src/page-seal.ts";
 import { PageSealer } from "../src/page-sealer.ts";
 

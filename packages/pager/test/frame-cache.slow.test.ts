@@ -1,4 +1,4 @@
-import { forEachSeed } from "@kvs/sim";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { CLEAN, FrameCache } from "../src/frame-cache.ts";

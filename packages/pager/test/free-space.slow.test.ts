@@ -1,18 +1,16 @@
 import { KvsError } from "@kvs/env";
-import { forEachSeed } from "@kvs/sim";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { FreeSpace } from "../src/free-space.ts";
+import { BITMAP_BITS, bitmapPageOf, setBits } from "../src/bitmap.ts";
 import {
-  BITMAP_BITS,
   PAGE_BITMAP,
   PAGE_LEAF,
   type PageId,
   PageView,
   type Extent,
-  bitmapPageOf,
   formatPage,
-  setBits,
   toPageId,
 } from "../src/index.ts";
 

@@ -1,7 +1,8 @@
-import { readFullyAt } from "@kvs/env";
+import { readFullyAt } from "@kvs/env/internal";
 import { expect, test } from "vitest";
-import { PageView, formatPage, printPage, setPageLsn } from "../src/index.ts";
-import { PAGE_INTERIOR, toPageId, toPageLsn } from "../src/index.ts";
+import { PAGE_INTERIOR, PageView, formatPage, toPageId, toPageLsn } from "../src/index.ts";
+import { printPage } from "../src/inspect.ts";
+import { setPageLsn } from "../src/page-header.ts";
 import { sealPage } from "../src/page-seal.ts";
 import { HEADER, PATH, TestKeys, makeWorld, openPager, writePage } from "./fixture.ts";
 

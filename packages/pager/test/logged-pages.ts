@@ -1,7 +1,7 @@
 import { type DataKeys } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
+import { BITMAP_BITS, bitOf, bitmapPageOf, reservedBits, setBits } from "../src/bitmap.ts";
 import {
-  BITMAP_BITS,
   PAGE_BITMAP,
   PAGE_LEAF,
   type PageId,
@@ -9,11 +9,7 @@ import {
   PageView,
   type Pager,
   type Extent,
-  bitOf,
-  bitmapPageOf,
   formatPage,
-  reservedBits,
-  setBits,
   toPageId,
   toPageLsn,
 } from "../src/index.ts";

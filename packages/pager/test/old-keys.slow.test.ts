@@ -6,10 +6,10 @@ import {
   PageView,
   type Pager,
   formatPage,
-  setBits,
   toPageId,
   toPageLsn,
 } from "../src/index.ts";
+import { setBits } from "../src/bitmap.ts";
 import {
   HEADER,
   PATH,

@@ -7,12 +7,11 @@ import {
   PAGE_LEAF,
   PageView,
   formatPage,
-  reservedBits,
-  setBits,
-  setPageLsn,
   toPageId,
   toPageLsn,
 } from "../src/index.ts";
+import { reservedBits, setBits } from "../src/bitmap.ts";
+import { setPageLsn } from "../src/page-header.ts";
 import { findPageFault, sealPage, sealedKeyOf, writeChecksum } from "../src/page-seal.ts";
 import { PageSealer } from "../src/page-sealer.ts";
 import { corruptPage } from "../src/pager-error.ts";

@@ -1,15 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  PAGE_INTERIOR,
-  PageView,
-  formatPage,
-  pageIdOf,
-  pageLsn,
-  pageType,
-  setPageLsn,
-  toPageId,
-  toPageLsn,
-} from "../src/index.ts";
+import { PAGE_INTERIOR, PageView, formatPage, pageLsn, toPageId, toPageLsn } from "../src/index.ts";
+import { pageIdOf, pageType, setPageLsn } from "../src/page-header.ts";
 
 test("formatting a frame leaves nothing of what was there, and touches no neighbour", () => {
   const memory = new Uint8Array(3 * 4096).fill(0xee);

@@ -2,7 +2,8 @@ import { type DataKeys, createRandom } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
-import { PAGE_LEAF, PageView, formatPage, setPageLsn, toPageId, toPageLsn } from "../src/index.ts";
+import { PAGE_LEAF, PageView, formatPage, toPageId, toPageLsn } from "../src/index.ts";
+import { setPageLsn } from "../src/page-header.ts";
 import { findPageFault, sealedKeyOf, writeChecksum } from "../src/page-seal.ts";
 import { PageSealer } from "../src/page-sealer.ts";
 import {

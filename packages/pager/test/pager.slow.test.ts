@@ -1,4 +1,4 @@
-import { forEachSeedAsync } from "@kvs/sim";
+import { forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { type PageId, toPageId, toPageLsn } from "../src/index.ts";

@@ -1,15 +1,8 @@
 import { type KvsError, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";
-import {
-  PAGE_LEAF,
-  PageMiss,
-  PageView,
-  Pager,
-  formatPage,
-  toPageId,
-  toPageLsn,
-} from "../src/index.ts";
+import { PAGE_LEAF, PageView, Pager, formatPage, toPageId, toPageLsn } from "../src/index.ts";
+import { PageMiss } from "../src/page-miss.ts";
 import {
   CountingLog,
   PATH,

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { PageMiss, type Pager, toPageId, toPageLsn } from "../src/index.ts";
+import { PageMiss } from "../src/page-miss.ts";
+import { type Pager, toPageId, toPageLsn } from "../src/index.ts";
 import { PageView } from "../src/page-view.ts";
 import {
   CountingLog,

@@ -3,7 +3,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { createPageFile, toPageId, toPageLsn, verifyPages } from "../src/index.ts";
+import { createPageFile, toPageId, toPageLsn } from "../src/index.ts";
+import { verifyPages } from "../src/check.ts";
 import { HEADER, openExisting, readPage, readPageSync, writePage } from "./fixture.ts";
 
 test("pages are kept on a real disk, with frames for a tenth of them", async () => {

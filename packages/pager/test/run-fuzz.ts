@@ -11,7 +11,8 @@ import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { findPageFault, toPageId } from "../src/index.ts";
+import { findPageFault } from "../src/page-seal.ts";
+import { toPageId } from "../src/index.ts";
 import { type PageCheck, fuzzPages } from "./page-fuzz.ts";
 
 const ROUND_INPUTS = 100_000;

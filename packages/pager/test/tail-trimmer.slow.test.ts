@@ -1,7 +1,8 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 import { repeats, seeds } from "../../../tools/toolchain/seeds.ts";
-import { BITMAP_BITS, toPageId, toPageLsn } from "../src/index.ts";
+import { BITMAP_BITS } from "../src/bitmap.ts";
+import { toPageId, toPageLsn } from "../src/index.ts";
 import { CountingLog, PATH, makeWorld, openPager, writePage } from "./fixture.ts";
 import { type CrashImage, LoggedPages, recoverAndCheck } from "./logged-pages.ts";
 

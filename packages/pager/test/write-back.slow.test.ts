@@ -1,5 +1,5 @@
 import { KvsError, createRandom } from "@kvs/env";
-import { forEachSeedAsync } from "@kvs/sim";
+import { forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { PAGE_LEAF, PageView, formatPage, pageLsn, toPageId, toPageLsn } from "../src/index.ts";

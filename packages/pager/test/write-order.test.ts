@@ -1,4 +1,4 @@
-import { type Disk, type File, createRandom, shuffle } from "@kvs/env";
+import { type Disk, type File, createRandom, shuffle } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { toPageId, toPageLsn } from "../src/index.ts";
 import { CountingLog, type World, makeWorld, openPager, readPage, writePage } from "./fixture.ts";

@@ -1,5 +1,4 @@
-import { type Environment, syncParents } from "@kvs/env";
-import { definedOptions, requirePath } from "@kvs/env/internal";
+import { type Environment, definedOptions, requirePath, syncParents } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { noLog } from "../src/log-gate.ts";
 import { createPageFile } from "../src/page-file.ts";

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { setChangeRetention } from "../src/api/change-retention.ts";
-import { type ChangeRetention, type Executor, checkedRetention } from "../src/index.ts";
+import { type ChangeRetention, type Executor } from "../src/index.ts";
+import { checkedRetention } from "../src/requests/change-requests.ts";
 
 test("setChangeRetention sends all settings to a leader that refuses omitted ones", async () => {
   let stored = { mode: "on", maxAgeMs: 7 * 86_400_000, maxBytes: 2 ** 30 } as ChangeRetention;

@@ -1,6 +1,6 @@
-import { type Environment, MemoryBudget, createRandom, shortcutsOf } from "@kvs/env";
+import { type Environment, MemoryBudget, createRandom, shortcutsOf } from "@kvs/env/internal";
 import { type HostedDatabase } from "@kvs/protocol";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store, Transactions } from "@kvs/txn";
 import { openDatabase } from "../src/index.ts";
 import { RowStore } from "../src/rows/row-store.ts";

@@ -14,11 +14,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { encodeDocument } from "@kvs/codec";
-import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node";
-import { type Database, Encoded, hostedExecutor } from "@kvs/protocol";
+import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node/internal";
+import { type Database, Encoded, hostedExecutor } from "@kvs/protocol/internal";
 import { restoreCopy } from "@kvs/txn";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { type OpenOptions, fileKeyProvider, open, openEngine } from "../wiring/index.ts";
+import { type OpenOptions, fileKeyProvider, open } from "../wiring/index.ts";
+import { openEngine } from "../src/engine/open/open-database.ts";
 
 const SMALL: OpenOptions = { segmentBytes: 1 << 16 };
 const READ_ONLY: OpenOptions = { readOnly: true };

@@ -10,9 +10,10 @@ import {
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
-import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node";
+import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { type OpenOptions, fileKeyProvider, open, openEngine } from "../wiring/index.ts";
+import { type OpenOptions, fileKeyProvider, open } from "../wiring/index.ts";
+import { openEngine } from "../src/engine/open/open-database.ts";
 
 const SMALL: OpenOptions = { segmentBytes: 1 << 16 };
 

@@ -2,8 +2,8 @@ import { existsSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { badArgument } from "@kvs/protocol";
-import { storePaths } from "@kvs/txn";
+import { badArgument } from "@kvs/protocol/internal";
+import { storePaths } from "@kvs/txn/internal";
 import { checkFolder } from "../src/engine/open/open-database.ts";
 
 /** What `open` needs of a `URL`, whose type a program may not have. */

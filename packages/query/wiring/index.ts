@@ -17,11 +17,6 @@ export {
   type ContinuousBackup,
   type EmbeddedDatabase,
 } from "../src/engine/open/backup-options.ts";
-export { identifyFile } from "./folder-path.ts";
 export { open, openWith } from "./open.ts";
-export {
-  type OpenOptions,
-  type OpenedStore,
-  openEngine,
-} from "../src/engine/open/open-database.ts";
+export { type OpenOptions } from "../src/engine/open/open-database.ts";
 export { type QueryErrorCode } from "../src/language/query-error.ts";

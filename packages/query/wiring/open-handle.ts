@@ -1,5 +1,5 @@
-import { type Environment, applicationTracer } from "@kvs/env";
-import { type DatabaseExecutor, ExecutorDatabase, TracedExecutor } from "@kvs/protocol";
+import { type Environment, applicationTracer } from "@kvs/env/internal";
+import { type DatabaseExecutor, ExecutorDatabase, TracedExecutor } from "@kvs/protocol/internal";
 
 /** The database that `open` returns. Its calls join the application's trace. */
 export function openHandle(

@@ -1,13 +1,13 @@
 import { totalmem } from "node:os";
 import { type Environment, MemoryBudget, MemoryDisk } from "@kvs/env";
-import { canonicalPath, createNodeEnvironment, withoutLinks } from "@kvs/node";
-import { groupMemoryBytes } from "@kvs/node/control-group";
+import { canonicalPath, createNodeEnvironment, withoutLinks } from "@kvs/node/internal";
+import { groupMemoryBytes } from "@kvs/node/control-group/internal";
 import {
   badArgument,
   checkDatabaseName,
   hostedExecutor,
   rejectWithCallerStack,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type EmbeddedDatabase } from "../src/engine/open/backup-options.ts";
 import { type FolderOpener, openAlone } from "../src/engine/open/folder-store.ts";
 import {

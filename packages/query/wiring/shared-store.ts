@@ -9,10 +9,10 @@
  */
 import { existsSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { type Environment, KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
-import { canonicalPath, withoutLinks } from "@kvs/node";
-import { DEFAULT_DATABASE, badArgument } from "@kvs/protocol";
-import { dataKeysOf, storePaths } from "@kvs/txn";
+import { type Environment, KvsError, isKvsError, quote, withoutCode } from "@kvs/env/internal";
+import { canonicalPath, withoutLinks } from "@kvs/node/internal";
+import { DEFAULT_DATABASE, badArgument } from "@kvs/protocol/internal";
+import { dataKeysOf, storePaths } from "@kvs/txn/internal";
 import { type EmbeddedDatabase } from "../src/engine/open/backup-options.ts";
 import {
   type FolderOpener,

@@ -6,9 +6,9 @@ import {
   openTarget,
   parseDuration,
   parseSchedule,
-} from "@kvs/archive";
+} from "@kvs/archive/internal";
 import { type Environment, type KvsError } from "@kvs/env";
-import { withoutLinks } from "@kvs/node";
+import { withoutLinks } from "@kvs/node/internal";
 import { type Store } from "@kvs/txn";
 import { type RunningBackup, uploadIntervalMsOf } from "../src/engine/open/backup-options.ts";
 import { DeletionNames } from "../src/engine/inspect/deletion-names.ts";

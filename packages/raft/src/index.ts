@@ -1,32 +1,11 @@
-export {
-  type DecodedFrame,
-  type DecodeOptions,
-  decodeFrame,
-  encodeFrame,
-} from "./codec/frame-codec.ts";
 export { type RaftFrameErrorCode } from "./codec/message-error.ts";
 export {
-  changeConfiguration,
   type Configuration,
   type ConfigurationInput,
   type MembershipOperation,
-  MEMBERS_MAX,
-  membersOf,
-  decodeConfiguration,
-  encodeConfiguration,
 } from "./core/configuration.ts";
-export {
-  describeConfiguration,
-  describeEntries,
-  describeMessage,
-  describeProgress,
-  describeState,
-  findViolation,
-} from "./core/inspect.ts";
 export { type DropReason } from "./core/validate.ts";
 export {
-  bytesOf,
-  countOf,
   type EntryBatch,
   type EntryKind,
   lastIndexOf,
@@ -34,7 +13,7 @@ export {
   payloadAt,
   type Payloads,
 } from "./core/entry.ts";
-export { type GroupId, type LogIndex, type NodeId, POSITION_MAX, type Term } from "./core/ids.ts";
+export { type GroupId, type LogIndex, type NodeId, type Term } from "./core/ids.ts";
 export { type LeaseRead } from "./core/reads.ts";
 export {
   type ConfigurationAt,
@@ -47,15 +26,9 @@ export {
 } from "./core/log.ts";
 export { type MembershipChangeOptions } from "./core/membership.ts";
 export type * from "./core/message.ts";
-export { type Electorate, quorumCommitted, voteResult, type VoteResult } from "./core/quorum.ts";
 export { type Proposed, RaftCore } from "./core/raft-core.ts";
 export { type RaftErrorCode } from "./core/raft-error.ts";
-export {
-  DEFAULT_SETTINGS,
-  type LeaseSettings,
-  type RaftOptions,
-  type RaftSettings,
-} from "./core/raft-options.ts";
+export { type LeaseSettings, type RaftOptions, type RaftSettings } from "./core/raft-options.ts";
 export { type ElectionCause, type Role } from "./core/raft-state.ts";
 export {
   type RaftEvent,
@@ -89,8 +62,6 @@ export { gatherSnapshot, type SnapshotStream, type StateMachine } from "./driver
 export {
   type DraftName,
   type SnapshotDraft,
-  MemorySnapshotStore,
-  chunksOf,
   type SnapshotStore,
   type StoredSnapshot,
 } from "./driver/snapshot-store.ts";

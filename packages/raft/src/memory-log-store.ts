@@ -4,7 +4,7 @@
  * What is written is there at once; nothing is ever loaded later. The same image and reads as a store
  * on disk gives, so that a core cannot tell them apart.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { type ConfigurationInput, decodeConfiguration, toFounders } from "./core/configuration.ts";
 import {

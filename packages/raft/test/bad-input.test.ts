@@ -1,4 +1,4 @@
-import { AssertionFailure, createRandom, pick } from "@kvs/env";
+import { AssertionFailure, createRandom, pick } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 

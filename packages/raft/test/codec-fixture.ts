@@ -1,4 +1,4 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 
 import { type EntryBatch, type EntryKind, lastIndexOf, packPayloads } from "../src/core/entry.ts";
 import { encodeConfiguration, toConfiguration } from "../src/core/configuration.ts";

@@ -1,5 +1,5 @@
-import { createRandom, pick } from "@kvs/env";
-import { forEachSeed } from "@kvs/sim";
+import { createRandom, pick } from "@kvs/env/internal";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 

@@ -9,7 +9,7 @@ import { type Message } from "../src/core/message.ts";
 import { Applier } from "../src/driver/applier.ts";
 import { NetworkTransport } from "../src/driver/network-transport.ts";
 import { Snapshots } from "../src/driver/snapshots.ts";
-import { MemorySnapshotStore } from "../src/index.ts";
+import { MemorySnapshotStore } from "../src/driver/snapshot-store.ts";
 import { TurnBudget } from "@kvs/env";
 import { ListMachine, text } from "./counter.ts";
 

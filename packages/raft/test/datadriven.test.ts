@@ -1,6 +1,6 @@
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { runDataDriven } from "@kvs/sim";
+import { runDataDriven } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { scriptHandler } from "./script-commands.ts";

@@ -5,12 +5,12 @@ import { type SimHost, Simulation, type SimulationOptions } from "@kvs/sim";
 import {
   type ConfigurationInput,
   DiskSnapshotStore,
-  findViolation,
   MultiRaft,
   NetworkTransport,
   type RaftNode,
   type RaftSettings,
 } from "../src/index.ts";
+import { findViolation } from "../src/core/inspect.ts";
 import { WalLogStore } from "../src/wal/index.ts";
 import { AnsweringMachine, type ListMachine, text } from "./counter.ts";
 

@@ -1,6 +1,6 @@
 import { crc32 } from "@kvs/codec";
-import { AssertionFailure, type Random, createRandom, isKvsError } from "@kvs/env";
-import { forEachSeed } from "@kvs/sim";
+import { AssertionFailure, type Random, createRandom, isKvsError } from "@kvs/env/internal";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 

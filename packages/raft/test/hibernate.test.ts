@@ -1,7 +1,8 @@
 import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { MemoryLogStore, MemorySnapshotStore, type RaftNode } from "../src/index.ts";
+import { MemoryLogStore, type RaftNode } from "../src/index.ts";
+import { MemorySnapshotStore } from "../src/driver/snapshot-store.ts";
 import { ListMachine, text } from "./counter.ts";
 import { ManyGroups } from "./many-groups.ts";
 

@@ -1,7 +1,6 @@
 import { ByteWriter, compareBytes } from "@kvs/codec";
-import { type Connection, type Environment } from "@kvs/env";
-import { RELEASE } from "@kvs/env/internal";
-import { simulatedCertificate, Simulation } from "@kvs/sim";
+import { type Connection, type Environment, RELEASE } from "@kvs/env/internal";
+import { simulatedCertificate, Simulation } from "@kvs/sim/internal";
 import { beforeEach, expect, test } from "vitest";
 
 import { encodeFrame } from "../src/codec/frame-codec.ts";

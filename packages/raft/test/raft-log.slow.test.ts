@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { AssertionFailure, type Random } from "@kvs/env";
-import { forEachSeed } from "@kvs/sim";
+import { AssertionFailure, type Random } from "@kvs/env/internal";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 

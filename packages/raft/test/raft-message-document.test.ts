@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { hexdump } from "@kvs/codec";
+import { hexdump } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 
 import { decodeFrame, encodeFrame } from "../src/codec/frame-codec.ts";

@@ -1,4 +1,4 @@
-import { createRandom, isKvsError, pick, type Random } from "@kvs/env";
+import { createRandom, isKvsError, pick, type Random } from "@kvs/env/internal";
 
 import { membersOf, type MembershipOperation, toConfiguration } from "../src/core/configuration.ts";
 import { packPayloads } from "../src/core/entry.ts";

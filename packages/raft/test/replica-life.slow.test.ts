@@ -6,10 +6,10 @@ import {
   type SnapshotStream,
   type LogPoint,
   MemoryLogStore,
-  MemorySnapshotStore,
   type RaftEvent,
   type StateMachine,
 } from "../src/index.ts";
+import { MemorySnapshotStore } from "../src/driver/snapshot-store.ts";
 import { ListMachine, text } from "./counter.ts";
 import { ManyGroups, type ManyGroupsOptions } from "./many-groups.ts";
 

@@ -1,4 +1,4 @@
-import { assert, type Random } from "@kvs/env";
+import { assert, type Random } from "@kvs/env/internal";
 
 import { type Configuration, decodeConfiguration } from "../src/core/configuration.ts";
 import { describeConfiguration, describeState } from "../src/core/inspect.ts";

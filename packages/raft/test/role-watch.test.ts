@@ -2,13 +2,8 @@ import { sleep } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import {
-  InProcessHub,
-  MemoryLogStore,
-  MemorySnapshotStore,
-  MultiRaft,
-  type RoleChange,
-} from "../src/index.ts";
+import { InProcessHub, MemoryLogStore, MultiRaft, type RoleChange } from "../src/index.ts";
+import { MemorySnapshotStore } from "../src/driver/snapshot-store.ts";
 import { ListMachine } from "./counter.ts";
 
 test("who hosts a replica is told of each change of its role, term or leader, once", async () => {

@@ -12,7 +12,7 @@
  *   crash n1, restart n1, checkpoint n1, compact n1 to=5, damage n1 from=2 to=3
  *   stalled n1, lost n1 peer=n2, status [n1], progress n1, log n1, inject (hand-made messages)
  */
-import { type Directive } from "@kvs/sim";
+import { type Directive } from "@kvs/sim/internal";
 
 import { type MembershipOperation } from "../src/core/configuration.ts";
 import {

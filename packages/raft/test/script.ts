@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { type Directive } from "@kvs/sim";
+import { type Directive } from "@kvs/sim/internal";
 
 import { toConfiguration } from "../src/core/configuration.ts";
 import {

@@ -1,4 +1,4 @@
-import { runDataDriven } from "@kvs/sim";
+import { runDataDriven } from "@kvs/sim/internal";
 
 import { type Message } from "../src/core/message.ts";
 import { type RaftCore } from "../src/core/raft-core.ts";

@@ -1,4 +1,4 @@
-import { AssertionFailure, createRandom, type Random } from "@kvs/env";
+import { AssertionFailure, createRandom, type Random } from "@kvs/env/internal";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";

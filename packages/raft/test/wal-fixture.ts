@@ -5,7 +5,7 @@ import {
   noTestHooks,
   noTrace,
   type Random,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type DiskCall,
   type DiskVerdict,
@@ -13,7 +13,7 @@ import {
   SimStorage,
   toyCiphers,
   toyCompressors,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 
 import { WalLogStore, type WalLogStoreOptions } from "../src/wal/wal-log-store.ts";
 

@@ -1,17 +1,7 @@
-export {
-  type Analyzer,
-  TERM_CHARACTERS_MAX,
-  type Token,
-  type TokenSink,
-  lastWordOf,
-  tokensOf,
-} from "./analysis/analyzer.ts";
+export { type Analyzer, type Token, type TokenSink, tokensOf } from "./analysis/analyzer.ts";
 export type { AnalyzerErrorCode } from "./analysis/analyzer-error.ts";
 export { ANALYZERS_VERSION, type AnalyzerOptions, analyzerOf } from "./analysis/analyzers.ts";
-export { type AutocompleteOptions, autocompleteAnalyzers } from "./analysis/autocomplete.ts";
 export type { PatternCompiler } from "./analysis/custom-analyzer.ts";
-export { LANGUAGES, type Language, type StemmerName, stemOf } from "./analysis/stemmers.ts";
-export { stopWordsOf } from "./analysis/stop-words.ts";
 export type { Pattern } from "./analysis/tokenizers.ts";
 export {
   type Highlight,
@@ -51,7 +41,6 @@ export type { WriteOptions } from "./postings/limits.ts";
 export { PageCache } from "./postings/page-cache.ts";
 export { PendingDocuments } from "./postings/pending-documents.ts";
 export { FixedStatistics } from "./scoring/fixed-statistics.ts";
-export { matches } from "./scoring/matches.ts";
 export type { Clause, GroupClause, LeafClause, RangeClause, WordClause } from "./syntax/clause.ts";
 export {
   type LuceneSyntaxOptions,
@@ -60,13 +49,4 @@ export {
 } from "./syntax/lucene-syntax.ts";
 export { type QueryOptions, type QueryScope, queryOf } from "./syntax/query-of.ts";
 export { type SearchBoxOptions, parseSearchBox } from "./syntax/search-box.ts";
-export {
-  type Fuzziness,
-  type TextField,
-  type WordsOptions,
-  anyOf,
-  phraseQuery,
-  weighted,
-  wildcardQuery,
-  wordsQuery,
-} from "./syntax/text-queries.ts";
+export { type TextField } from "./syntax/text-queries.ts";

@@ -1,4 +1,4 @@
-import { type Turns, codeUnitAt } from "@kvs/codec";
+import { type Turns, codeUnitAt } from "@kvs/codec/internal";
 import { byteString, writePoint } from "./postings/term-key.ts";
 
 /** The words of an entry: a number for the table's user, the group, the length of the term in bytes. The term follows. */

@@ -7,8 +7,8 @@ import {
   concatBytes,
   crc32,
   isEncodedObject,
-} from "@kvs/codec";
-import { assert } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { type Column, Containers, Dictionary, Mixed, Numbers, openColumn } from "./column.ts";
 import { damaged, decoding } from "./damage.ts";
 import { Input, Kind, Output, dateAt } from "./tokens.ts";

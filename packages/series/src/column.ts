@@ -1,4 +1,11 @@
-import { ByteReader, ExtensionType, Token, WIDTH_OF, decodeUtf8, readUnsigned } from "@kvs/codec";
+import {
+  ByteReader,
+  ExtensionType,
+  Token,
+  WIDTH_OF,
+  decodeUtf8,
+  readUnsigned,
+} from "@kvs/codec/internal";
 import { damaged } from "./damage.ts";
 import { readDoubles } from "./doubles.ts";
 import { readChoices, readIntegers, readSigned } from "./integers.ts";

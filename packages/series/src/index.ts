@@ -1,5 +1,4 @@
 export {
-  BUCKET_POINTS_MAX,
   Bucket,
   type FieldSummary,
   type FieldValues,
@@ -7,4 +6,3 @@ export {
   encodeBucket,
 } from "./bucket.ts";
 export { type SeriesErrorCode } from "./damage.ts";
-export { PointFields } from "./point-fields.ts";

@@ -1,4 +1,4 @@
-import { WIDTH_OF, encodeUtf8, encodedValueEnd, readLength, tokenEnd } from "@kvs/codec";
+import { WIDTH_OF, encodeUtf8, encodedValueEnd, readLength, tokenEnd } from "@kvs/codec/internal";
 import { dateAt } from "./tokens.ts";
 
 /** Finds the time and the meta value of encoded points. It allocates nothing: each `read` overwrites the fields. */

@@ -8,7 +8,7 @@ import {
   WIDTH_OF,
   readTimestampMs,
   readUnsigned,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { INTEGER_MAX } from "./integers.ts";
 import { isUuidAt } from "./uuid-text.ts";
 

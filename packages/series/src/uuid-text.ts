@@ -1,4 +1,4 @@
-import { Token } from "@kvs/codec";
+import { Token } from "@kvs/codec/internal";
 
 /**
  * UUIDs as lowercase text, which is the `_id` that KVS gives a point without one. As four integers they take only their random bits:

@@ -8,7 +8,7 @@ import {
   tokenEnd,
   varintLength,
   writeVarint,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { DistinctBytes } from "./distinct-bytes.ts";
 import { writeDoubles } from "./doubles.ts";
 import { writeIntegers, writeSigned } from "./integers.ts";

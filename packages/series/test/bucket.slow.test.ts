@@ -10,7 +10,7 @@ import {
   encodeDocument,
   fromHex,
   toHex,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Bucket, encodeBucket } from "../src/index.ts";

@@ -1,6 +1,7 @@
-import { ByteWriter, crc32, decodeDocument, fromHex } from "@kvs/codec";
+import { ByteWriter, crc32, decodeDocument, fromHex } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
-import { BUCKET_POINTS_MAX, Bucket } from "../src/index.ts";
+import { BUCKET_POINTS_MAX } from "../src/bucket.ts";
+import { Bucket } from "../src/index.ts";
 
 // The columns are written in the notation of docs/formats/series-bucket.md.
 const CONSTANT = "00 01 01 07";

@@ -1,6 +1,6 @@
-import { concatBytes, decodeDocument, encodeDocument } from "@kvs/codec";
+import { concatBytes, decodeDocument, encodeDocument } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
-import { PointFields } from "../src/index.ts";
+import { PointFields } from "../src/point-fields.ts";
 
 test("the time, the meta value and the end of each point in a row of points are found", () => {
   const bytes = concatBytes([

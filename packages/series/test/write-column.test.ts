@@ -1,6 +1,8 @@
-import { Decimal128, Double, ObjectId, encodeDocument, toHex } from "@kvs/codec";
+import { Decimal128, Double, ObjectId, encodeDocument, toHex } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
-import { BUCKET_POINTS_MAX, Bucket, PointFields, encodeBucket } from "../src/index.ts";
+import { BUCKET_POINTS_MAX } from "../src/bucket.ts";
+import { Bucket, encodeBucket } from "../src/index.ts";
+import { PointFields } from "../src/point-fields.ts";
 
 const range = (count: number) => Array.from({ length: count }, (_, n) => n);
 /** A fixed sequence of integers below `end` that has no pattern which a column could use. */

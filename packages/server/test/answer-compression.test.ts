@@ -1,7 +1,7 @@
 import { decodeDocument, encodeDocument } from "@kvs/codec";
 import { type CompressionThread, MemoryBudget, createRandom } from "@kvs/env";
 import { RequestCode } from "@kvs/protocol";
-import { toyCompressors } from "@kvs/sim";
+import { toyCompressors } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type Peer } from "./peer.ts";
 import { type WorldOptions, keyOf, withServer } from "./world.ts";

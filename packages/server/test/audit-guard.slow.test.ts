@@ -8,7 +8,7 @@ import {
   REQUEST_FORMATS,
   type RequestContext,
   RequestCode,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type SimHost } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type AuditRecord } from "../src/audit/audit-format.ts";

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Disk, type Environment, readFullyAt, sleep, writeFullyAt } from "@kvs/env";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
+import { type Disk, type Environment, readFullyAt, sleep, writeFullyAt } from "@kvs/env/internal";
 import { type Principal } from "@kvs/protocol";
 import { type SimHost, Simulation, type SimulationOptions } from "@kvs/sim";
 import { type AuditRecord } from "../src/audit/audit-format.ts";

@@ -1,6 +1,5 @@
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
-import { type Connection, MemoryBudget, createRandom } from "@kvs/env";
-import { RELEASE } from "@kvs/env/internal";
+import { type Connection, MemoryBudget, RELEASE, createRandom } from "@kvs/env/internal";
 import { RequestCode } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";

@@ -1,4 +1,4 @@
-import { RequestCode, readClusterStatus } from "@kvs/protocol";
+import { RequestCode, readClusterStatus } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { withServer } from "./world.ts";
 

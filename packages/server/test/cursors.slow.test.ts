@@ -1,5 +1,5 @@
 import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
-import { CURSOR_BATCH_MAX, RequestCode } from "@kvs/protocol";
+import { CURSOR_BATCH_MAX, RequestCode } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type Peer } from "./peer.ts";
 import { type World, countKeys, keyOf, withServer } from "./world.ts";

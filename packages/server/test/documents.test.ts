@@ -1,5 +1,5 @@
 import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
-import { BATCH_OPERATIONS_MAX, RequestCode } from "@kvs/protocol";
+import { BATCH_OPERATIONS_MAX, RequestCode } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type Peer } from "./peer.ts";
 import { type EngineDatabase } from "../src/testing/engine-databases.ts";

@@ -1,6 +1,12 @@
 import { encodeDocument } from "@kvs/codec";
-import { AssertionFailure, type Clock, KvsError, MemoryBudget, sleep as sleepBy } from "@kvs/env";
-import { type HostedDatabase, OperationCode, RequestCode } from "@kvs/protocol";
+import {
+  AssertionFailure,
+  type Clock,
+  KvsError,
+  MemoryBudget,
+  sleep as sleepBy,
+} from "@kvs/env/internal";
+import { type HostedDatabase, OperationCode, RequestCode } from "@kvs/protocol/internal";
 import { expect, test, vi } from "vitest";
 import { EngineDatabases } from "../src/testing/engine-databases.ts";
 import { type Message } from "./peer.ts";

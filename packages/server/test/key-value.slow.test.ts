@@ -1,5 +1,5 @@
 import { type DocumentValue, decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
-import { BATCH_OPERATIONS_MAX, FrameWriter, RequestCode, TTL_MS_MAX } from "@kvs/protocol";
+import { BATCH_OPERATIONS_MAX, FrameWriter, RequestCode, TTL_MS_MAX } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type Peer } from "./peer.ts";
 import { keyOf, withServer } from "./world.ts";

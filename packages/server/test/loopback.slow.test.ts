@@ -1,5 +1,5 @@
 import { encodeDocument } from "@kvs/codec";
-import { type Connection, type Environment, SEND_BUFFER_BYTES } from "@kvs/env";
+import { type Connection, type Environment, SEND_BUFFER_BYTES } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { RequestCode } from "@kvs/protocol";
 import { once } from "node:events";

@@ -1,6 +1,6 @@
-import { ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type ClientTls, type Environment, type TraceFields, type TlsCredentials } from "@kvs/env";
-import { simulatedCertificate, simulatedCredentials } from "@kvs/sim";
+import { simulatedCertificate, simulatedCredentials } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { askNode } from "../src/calls/ask-node.ts";
 import { NetworkTls } from "../src/tls/network-tls.ts";

@@ -1,5 +1,5 @@
 import { type Clock, type Trace } from "@kvs/env";
-import { type ClusterMember, type ClusterStatus, requestKind } from "@kvs/protocol";
+import { type ClusterMember, type ClusterStatus, requestKind } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { SoleNode } from "../src/nodes/cluster-control.ts";
 import { roleOf } from "../src/nodes/node-role.ts";

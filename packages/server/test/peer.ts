@@ -1,6 +1,6 @@
 import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
 import { type CloseReason, type Connection, type Environment, sleep } from "@kvs/env";
-import { DEFAULT_PORT, RequestCode } from "@kvs/protocol";
+import { DEFAULT_PORT, RequestCode } from "@kvs/protocol/internal";
 
 export interface PeerOptions {
   /** Whether to say hello at once. Default: true. */

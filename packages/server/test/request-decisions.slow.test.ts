@@ -10,7 +10,7 @@ import {
   REQUEST_FORMATS,
   authorized,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { forbidden } from "../src/access/refusals.ts";
 import {

@@ -1,6 +1,6 @@
 import { encodeDocument } from "@kvs/codec";
 import { type Clock } from "@kvs/env";
-import { type DatabaseExecutor, Encoded, notLeader } from "@kvs/protocol";
+import { type DatabaseExecutor, Encoded, notLeader } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { RightsGuard } from "../src/access/rights-guard.ts";
 import { type Accounts } from "../src/accounts/account-view.ts";

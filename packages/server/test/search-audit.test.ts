@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { MemoryDisk } from "@kvs/env";
 import { expect, test } from "vitest";
 import { auditFile } from "../src/audit/audit-format.ts";

@@ -1,4 +1,4 @@
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { createRandom, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import { Meters } from "../src/tenants/meters.ts";

@@ -1,7 +1,7 @@
 /** What the paths of followers and sites give to a caller who has neither a login nor a token. */
-import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, hashesOf } from "@kvs/env";
-import { scramVerifier } from "@kvs/protocol";
+import { encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, hashesOf } from "@kvs/env/internal";
+import { scramVerifier } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { REPLICA_PATH } from "../src/calls/node-calls.ts";
 import { NodeSource } from "../src/follow/node-source.ts";

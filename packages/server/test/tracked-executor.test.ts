@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
-import { type DatabaseExecutor, type Principal, notLeader } from "@kvs/protocol";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { type DatabaseExecutor, type Principal, notLeader } from "@kvs/protocol/internal";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type Caller } from "../src/base/guard.ts";
 import { OperationRegistry } from "../src/operations/operation-registry.ts";

@@ -1,5 +1,5 @@
 import { createHash, createHmac } from "node:crypto";
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { describe, expect, test } from "vitest";

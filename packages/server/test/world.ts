@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, type MemoryBudget, sleep } from "@kvs/env";
 import { type Database, type DatabaseProvider } from "@kvs/protocol";
 import { Simulation, type SimulationOptions } from "@kvs/sim";

@@ -9,7 +9,7 @@
  * secret in the folder's note, which is new for each owner.
  * Until then a peer can send only a short frame, and gets nothing but the proof.
  */
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import {
   type ByteStream,
   type Clock,
@@ -23,8 +23,8 @@ import {
   ManyFields,
   hashesOf,
   scheduleUpkeep,
-} from "@kvs/env";
-import { WIRE_PATH } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { WIRE_PATH } from "@kvs/protocol/internal";
 
 const LENGTH_BYTES = 4;
 const NONCE_BYTES = 17;

@@ -7,7 +7,13 @@
  * owner survives a crash. A reader that finds it torn looks again.
  */
 import { ByteReader, ByteWriter, crc32, decodeDocument, encodeDocument } from "@kvs/codec";
-import { type Disk, type KeyContext, isKvsError, readFullyAt, writeFullyAt } from "@kvs/env";
+import {
+  type Disk,
+  type KeyContext,
+  isKvsError,
+  readFullyAt,
+  writeFullyAt,
+} from "@kvs/env/internal";
 
 export interface OwnerNote {
   /** A copy of the folder has a copy of the note, which leads to the owner of the original. */

@@ -1,4 +1,4 @@
-import { encodeUtf8, toHex } from "@kvs/codec";
+import { encodeUtf8, toHex } from "@kvs/codec/internal";
 import {
   type ByteStream,
   type Clock,
@@ -9,14 +9,14 @@ import {
   type Network,
   hashesOf,
   scheduleUpkeep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type ContinuousBackup,
   type FolderRequest,
   type OpenedStore,
   openEngine,
-} from "@kvs/query/engine";
-import { EmbeddedSessions, Server, type ServerLimits } from "@kvs/server";
+} from "@kvs/query/engine/internal";
+import { EmbeddedSessions, Server, type ServerLimits } from "@kvs/server/internal";
 import { greetJoiner } from "./local-connection.ts";
 import { type OwnerNote, SECRET_CONTEXT, readNote, sharedPaths, writeNote } from "./owner-note.ts";
 import { answerAboutBackup } from "./remote-backup.ts";

@@ -2,7 +2,7 @@
  * The continuous backup runs in the owner. Another process asks about it on a connection of its own, which carries one
  * answer as JSON, and is then closed.
  */
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import {
   type Clock,
   type Connection,
@@ -11,7 +11,7 @@ import {
   isKvsError,
   scheduleUpkeep,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type TakenBackup } from "@kvs/protocol";
 import { type ContinuousBackup } from "@kvs/query/engine";
 

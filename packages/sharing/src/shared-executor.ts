@@ -11,7 +11,7 @@ import {
   REQUEST_FORMATS,
   type RequestContext,
   type TransactionExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 interface SharedExecutorDependencies {
   /** The database in the engine, once this process is the owner. */

@@ -16,7 +16,7 @@
  * 5. An owner whose store fails gives the folder up, so that the next one recovers it. Its own calls fail from then on.
  * 6. Only a process's own calls keep it alive: the socket and the timers of its store do not.
  */
-import { type LocalClient, connectLocal } from "@kvs/client/local";
+import { type LocalClient, connectLocal } from "@kvs/client/local/internal";
 import {
   type Connection,
   type Environment,
@@ -26,11 +26,10 @@ import {
   quote,
   scheduleUpkeep,
   withoutCode,
-} from "@kvs/env";
-import { type DatabaseExecutor, badArgument, handleClosed } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { type DatabaseExecutor, badArgument, handleClosed } from "@kvs/protocol/internal";
 import { type FolderRequest, type FolderStore } from "@kvs/query/engine";
-import { makeDirectory } from "@kvs/txn";
-import { refuseForeignData } from "@kvs/txn/internal";
+import { makeDirectory, refuseForeignData } from "@kvs/txn/internal";
 import { type Purpose, greetOwner } from "./local-connection.ts";
 import { type OwnerNote, SECRET_CONTEXT, readNote, sharedPaths } from "./owner-note.ts";
 import { Owner, SERVER_ADDRESS, commonSettings } from "./owner.ts";

@@ -1,5 +1,5 @@
 import { type KeyProvider, KvsError, sleep } from "@kvs/env";
-import { type FolderRequest, openEngine } from "@kvs/query/engine";
+import { type FolderRequest, openEngine } from "@kvs/query/engine/internal";
 import { expect, test } from "vitest";
 import { greetOwner } from "../src/local-connection.ts";
 import { readNote } from "../src/owner-note.ts";

@@ -4,7 +4,7 @@
  */
 import { type Environment, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
-import { type DiskOperation, type SimHost, everyChoiceAsync } from "@kvs/sim";
+import { type DiskOperation, type SimHost, everyChoiceAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { SharedFolder } from "../src/shared-folder.ts";
 import { Machine, REQUEST, databaseOf } from "./machine.ts";

@@ -1,4 +1,4 @@
-import { pick, type Random, shuffle, unreachable } from "@kvs/env";
+import { pick, type Random, shuffle, unreachable } from "@kvs/env/internal";
 import { type Fault, type LinkFaultKind } from "./fault-event.ts";
 import {
   type ClockFaultKind,

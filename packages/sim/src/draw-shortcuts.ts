@@ -1,4 +1,4 @@
-import { type Random, type ShortcutName, shortcutNames } from "@kvs/env";
+import { type Random, type ShortcutName, shortcutNames } from "@kvs/env/internal";
 
 /**
  * The shortcuts that are off in one run. Half of the runs have none off, as in production. An eighth have all off, and in

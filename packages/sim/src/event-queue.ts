@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** Who an event belongs to. Events of a dead owner never run; those of a paused one wait. */
 export interface EventOwner {

@@ -1,4 +1,4 @@
-import { assert, KvsError } from "@kvs/env";
+import { assert, KvsError } from "@kvs/env/internal";
 
 export interface EveryChoiceOptions {
   /** Runs after which the space is called too large. Default: 1,000,000. */

@@ -1,4 +1,4 @@
-import { assert, unreachable } from "@kvs/env";
+import { assert, unreachable } from "@kvs/env/internal";
 import { type FaultKind, isKindOf, type PartitionFaultKind } from "./fault-plan.ts";
 import { type SimHost } from "./host.ts";
 import { type LinkSettings } from "./network/link.ts";

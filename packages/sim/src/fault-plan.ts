@@ -1,4 +1,4 @@
-import { assert, pick, type Random } from "@kvs/env";
+import { assert, pick, type Random } from "@kvs/env/internal";
 import { type DiskFaultPlan, drawDiskFaultPlan } from "./disk/disk-faults.ts";
 import { type LinkSettings } from "./network/link.ts";
 import { PARTITION_SHAPES, type PartitionShape } from "./network/partitions.ts";

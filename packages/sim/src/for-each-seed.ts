@@ -1,4 +1,4 @@
-import { assert, createRandom, KvsError, type Random, type Seed } from "@kvs/env";
+import { assert, createRandom, KvsError, type Random, type Seed } from "@kvs/env/internal";
 
 export interface ForEachSeedOptions {
   /** How many seeds to run, at least 1. */

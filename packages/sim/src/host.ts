@@ -5,7 +5,7 @@
  *     running ──crash()─► dark ──restart()──► running        power cut: the disk keeps an image
  *     running ──pause(ms)─► running                          nothing runs, the world goes on
  */
-import { ManyFields, assert, type Environment } from "@kvs/env";
+import { ManyFields, assert, type Environment } from "@kvs/env/internal";
 import { type CrashMode } from "./disk/crash-image.ts";
 import { type DiskFaultPlan } from "./disk/disk-faults.ts";
 import { type SimStorage } from "./disk/sim-storage.ts";

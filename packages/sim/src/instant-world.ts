@@ -10,7 +10,7 @@ import {
   assert,
   createRandom,
   noTrace,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type DiskContext } from "./disk/disk-faults.ts";
 import { type SimStorage } from "./disk/sim-storage.ts";
 import { SIM_EPOCH_MS } from "./host-clock.ts";

@@ -1,4 +1,4 @@
-import { assert, type Random } from "@kvs/env";
+import { assert, type Random } from "@kvs/env/internal";
 import { drawFault, type FaultTargets } from "./draw-fault.ts";
 import { applyFault, type FaultEvent } from "./fault-event.ts";
 import { type FaultKind, type FaultPlan, intervalsOf } from "./fault-plan.ts";

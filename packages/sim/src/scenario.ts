@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { applyFault, type FaultEvent } from "./fault-event.ts";
 import { type FaultPlan } from "./fault-plan.ts";
 import { type Simulation } from "./simulation.ts";

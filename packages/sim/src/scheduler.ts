@@ -9,7 +9,7 @@
  *    they were scheduled; across lanes the order follows from the seed.
  * 4. What an event carries, when it ran and for whom is part of the trace hash.
  */
-import { assert, KvsError } from "@kvs/env";
+import { assert, KvsError } from "@kvs/env/internal";
 import {
   EVENT_DEFERRED,
   EVENT_INTERNAL,

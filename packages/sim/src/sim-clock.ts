@@ -1,4 +1,4 @@
-import { assert, type Clock, type Random, type Timer } from "@kvs/env";
+import { assert, type Clock, type Random, type Timer } from "@kvs/env/internal";
 import { EVENT_DEFERRED, EVENT_TIMER, type SimEvent } from "./event-queue.ts";
 import { type HostClock } from "./host-clock.ts";
 import { type Incarnation } from "./incarnation.ts";

@@ -9,7 +9,7 @@ import {
   type ShortcutName,
   type Trace,
   type TraceLevel,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type DiskFaultPlan, type DiskCall, type DiskVerdict } from "./disk/disk-faults.ts";
 import { SimStorage, type SimStorageOptions } from "./disk/sim-storage.ts";
 import { drawShortcutsOff } from "./draw-shortcuts.ts";

@@ -1,5 +1,12 @@
-import { assert, type Cipher, type CipherMessage, type Ciphers, KEY_BYTES } from "@kvs/env";
-import { NONCE_BYTES, TAG_BYTES } from "@kvs/env";
+import {
+  type Cipher,
+  type CipherMessage,
+  type Ciphers,
+  KEY_BYTES,
+  NONCE_BYTES,
+  TAG_BYTES,
+  assert,
+} from "@kvs/env/internal";
 import { hashBytes } from "./trace-hash.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import { type Hashes } from "@kvs/env";
 import { hashBytes } from "./trace-hash.ts";
 

@@ -1,4 +1,4 @@
-import { createRandom, shortcutNames } from "@kvs/env";
+import { createRandom, shortcutNames } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { drawShortcutsOff } from "../src/draw-shortcuts.ts";
 import { Simulation } from "../src/simulation.ts";

@@ -1,4 +1,4 @@
-import { type Connection, createRandom, sleep, writeFullyAt } from "@kvs/env";
+import { type Connection, createRandom, sleep, writeFullyAt } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { SimStorage } from "../src/disk/sim-storage.ts";
 import { Simulation } from "../src/simulation.ts";

@@ -1,7 +1,9 @@
-import { type Environment, createRandom, sleep, yieldTurn } from "@kvs/env";
+import { type Environment, createRandom, sleep, yieldTurn } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 
-import { InstantWorld, SIM_EPOCH_MS, SimStorage, clockConformance } from "../src/index.ts";
+import { InstantWorld } from "../src/instant-world.ts";
+import { SIM_EPOCH_MS } from "../src/host-clock.ts";
+import { SimStorage, clockConformance } from "../src/index.ts";
 
 function newStorage(): SimStorage {
   return new SimStorage({ random: createRandom(1) });

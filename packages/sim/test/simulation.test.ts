@@ -1,4 +1,4 @@
-import { assert, type HttpResponse, isKvsError, sleep } from "@kvs/env";
+import { assert, type HttpResponse, isKvsError, sleep } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { Simulation } from "../src/simulation.ts";
 import { pingPong } from "./ping-pong.ts";

@@ -1,4 +1,4 @@
-import { createRandom, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from "@kvs/env";
+import { createRandom, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { toyCiphers } from "../src/toy-ciphers.ts";
 

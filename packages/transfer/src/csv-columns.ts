@@ -1,5 +1,5 @@
-import { type ReadNotes, UnfitValue, exactNumber, parseIsoDate } from "@kvs/codec";
-import { closestName } from "@kvs/env";
+import { type ReadNotes, UnfitValue, exactNumber, parseIsoDate } from "@kvs/codec/internal";
+import { closestName } from "@kvs/env/internal";
 import { TransferFailure } from "./transfer-failure.ts";
 import {
   DATE_EXAMPLES,

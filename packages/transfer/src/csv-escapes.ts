@@ -2,7 +2,7 @@
  * Decides whether the apostrophe in a field such as `'+49 30 123` is part of its value. A CSV export
  * adds one to every string that looks like a formula, but another program's file may mean it.
  */
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import { hasEscapingApostrophe, isTextFormula, needsApostrophe } from "./csv-fields.ts";
 import { TransferFailure } from "./transfer-failure.ts";
 

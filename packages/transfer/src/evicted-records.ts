@@ -5,7 +5,7 @@
  * The rule: of the records before the first one that is stored, only the last are stored, as far as they fit without an eviction.
  * A collection that has evicted them is full, and takes none. One that has never had them takes them while it has room.
  */
-import { type AnyDocument, memberOf, toJson, toPlain, utf8Length } from "@kvs/codec";
+import { type AnyDocument, memberOf, toJson, toPlain, utf8Length } from "@kvs/codec/internal";
 
 /** The most bytes by which a value is longer in BSON, which a capped collection counts, than in JSON. */
 const VALUE_BYTES_MAX = 20;

@@ -1,4 +1,4 @@
-import { type ReadNotes, UnfitValue, parseIsoDate, toDate } from "@kvs/codec";
+import { type ReadNotes, UnfitValue, parseIsoDate, toDate } from "@kvs/codec/internal";
 import type { ColumnType } from "./source-format.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** Lists and objects in fields of CSV: in JSON, as an export writes them, or as Python prints them, as pandas does. */
-import { type DocumentValue, type ReadNotes, UnfitValue, fromJson } from "@kvs/codec";
+import { type DocumentValue, type ReadNotes, UnfitValue, fromJson } from "@kvs/codec/internal";
 
 /** A string in either kind of quotes, or one of Python's constants. */
 const PYTHON_TOKEN = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\b(?:True|False|None)\b/g;

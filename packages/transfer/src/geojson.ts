@@ -9,7 +9,7 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { withoutMark } from "./record-text.ts";
 import { TransferFailure } from "./transfer-failure.ts";
 

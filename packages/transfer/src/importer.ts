@@ -9,7 +9,7 @@ import {
   toHex,
   toJson,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { type CappedTarget, EvictedRecords } from "./evicted-records.ts";
 import { type SeriesFields, type SeriesTarget, StoredPoints } from "./stored-points.ts";

@@ -9,8 +9,8 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { closestName } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { closestName } from "@kvs/env/internal";
 import { TransferFailure } from "./transfer-failure.ts";
 import { ColumnNotes, type ColumnWishes, valueOf } from "./csv-columns.ts";
 import { isUnixType } from "./field-dates.ts";

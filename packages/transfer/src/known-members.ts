@@ -7,7 +7,7 @@ import {
   entriesOf,
   isDocument,
   toJson,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { SourceRecord } from "./source-record.ts";
 import { shellWord } from "./shell-word.ts";
 

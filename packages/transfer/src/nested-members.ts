@@ -4,7 +4,7 @@ import {
   UnfitValue,
   documentOf,
   entriesOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { shellWord } from "./shell-word.ts";
 
 /** A document that is being put together. It has a class of its own, since a value in JSON may be a Map, too. */

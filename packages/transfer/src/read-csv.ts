@@ -1,4 +1,4 @@
-import { type ReadNotes, UnfitValue } from "@kvs/codec";
+import { type ReadNotes, UnfitValue } from "@kvs/codec/internal";
 import { type Column, ColumnSurvey, type ColumnWishes, valueOf } from "./csv-columns.ts";
 import { EscapeSurvey, ambiguityOf } from "./csv-escapes.ts";
 import { type Fields, hasEscapingApostrophe, readFields, unescaped } from "./csv-fields.ts";

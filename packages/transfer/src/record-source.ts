@@ -1,4 +1,4 @@
-import { type ReadNotes, UnfitValue, fromJson, isDocument } from "@kvs/codec";
+import { type ReadNotes, UnfitValue, fromJson, isDocument } from "@kvs/codec/internal";
 import { TransferFailure } from "./transfer-failure.ts";
 import { type Column, hasNames } from "./csv-columns.ts";
 import {

@@ -1,4 +1,4 @@
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 
 /** The text of one record of a file, or why there is none. */
 export interface RecordText {

@@ -15,8 +15,8 @@ import {
   toHex,
   toPlain,
   withSortedNames,
-} from "@kvs/codec";
-import { assert, isKvsError } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { assert, isKvsError } from "@kvs/env/internal";
 import { unixTypeOf } from "./field-dates.ts";
 import { typeOption } from "./shell-word.ts";
 

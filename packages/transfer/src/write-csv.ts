@@ -6,8 +6,8 @@ import {
   isDate,
   isDocument,
   toJson,
-} from "@kvs/codec";
-import { quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import { needsApostrophe, textFormulaOf } from "./csv-fields.ts";
 import { TransferFailure } from "./transfer-failure.ts";
 

@@ -1,4 +1,4 @@
-import { toPlain } from "@kvs/codec";
+import { toPlain } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { type SourceWishes, readSource } from "../src/record-source.ts";
 import type { ColumnType } from "../src/source-format.ts";

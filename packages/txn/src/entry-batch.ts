@@ -1,6 +1,6 @@
 /** The batches of entries that scans return, and the memory in which they are gathered. */
-import { type OverflowValue, TREE_KEY_BYTES_MAX } from "@kvs/btree";
-import { assert } from "@kvs/env";
+import { type OverflowValue, TREE_KEY_BYTES_MAX } from "@kvs/btree/internal";
+import { assert } from "@kvs/env/internal";
 import { type Timestamp } from "./timestamp.ts";
 
 const NO_BYTES = new Uint8Array(0);

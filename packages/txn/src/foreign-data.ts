@@ -1,5 +1,5 @@
 /** Refuses folders in which a store would answer without the data that the folder holds. */
-import { type Environment, KvsError, quote } from "@kvs/env";
+import { type Environment, KvsError, quote } from "@kvs/env/internal";
 import { storePaths } from "./store-files.ts";
 
 interface ForeignDatabase {

@@ -6,8 +6,8 @@ import {
   type TreeState,
   TreeWriter,
   newTreeState,
-} from "@kvs/btree";
-import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+} from "@kvs/btree/internal";
+import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type PageId, type Pager } from "@kvs/pager";
 import { MAIN_TREE } from "./commit/batch-format.ts";
 import { type MiniTransaction } from "./commit/mini-transaction.ts";

@@ -21,8 +21,7 @@
  *
  * Format: docs/formats/page.md.
  */
-import { FIRST_FORMAT } from "@kvs/codec";
-import { FORMAT_25 } from "@kvs/codec/internal";
+import { FIRST_FORMAT, FORMAT_25 } from "@kvs/codec/internal";
 import { type Clock } from "@kvs/env";
 import { type HeaderHistory, type PageFileHeader } from "@kvs/pager";
 import { type Publisher } from "./commit/publisher.ts";

@@ -1,24 +1,4 @@
-export {
-  BATCH_BYTES_MAX,
-  BatchReader,
-  KEY_BYTES_MAX,
-  MAIN_TREE,
-  MUTATION_DELETE,
-  type Mutation,
-  VALUE_BYTES_MAX,
-  encodeBatch,
-  encodePuts,
-  encodeDistinctInTurns,
-  onePut,
-  takeHeadroom,
-} from "./commit/batch-format.ts";
-export {
-  INLINE_CELL_BYTES_MAX,
-  LEAF_REST_OFFSET,
-  OVERFLOW_PAGE_BYTES,
-  copyBytes,
-} from "@kvs/btree";
-export { KeySorter } from "./commit/key-sorter.ts";
+export { MAIN_TREE, type Mutation } from "./commit/batch-format.ts";
 export { type WriteWatch } from "./transactions/write-watch.ts";
 export { type StampedBatch } from "./commit/batch-run.ts";
 export { type StoreFinding } from "./maintenance/check.ts";
@@ -32,8 +12,6 @@ export {
   type PastWrite,
   type ReplicatedCommitLog,
   type WriteNumber,
-  appendAndWait,
-  simpleCommitLog,
 } from "./commit/commit-log.ts";
 export {
   type CommitStream,
@@ -41,16 +19,8 @@ export {
   type StreamedCommits,
 } from "./commit/commit-stream.ts";
 export { type CompactionReport } from "./maintenance/compactor.ts";
-export { recordKindName } from "./recovery/engine-record.ts";
-export { HotCopy, type HotCopyOptions, writeCopy } from "./copies/hot-copy.ts";
-export { wholeCopy } from "./copies/hot-copy-format.ts";
-export {
-  type KeyInfo,
-  KeyRing,
-  type KeyRingOptions,
-  dataKeysOf,
-  listKeys,
-} from "./keys/key-ring.ts";
+export { HotCopy, type HotCopyOptions } from "./copies/hot-copy.ts";
+export { type KeyInfo, KeyRing, type KeyRingOptions } from "./keys/key-ring.ts";
 export { type RotatedKeys } from "./keys/key-ring-rotation.ts";
 export { type RecoveryProgress, type RecoveryReport } from "./recovery/recovery.ts";
 export { type ReplicatedWrites } from "./commit/replicated-writes.ts";
@@ -58,17 +28,9 @@ export { type RestoredCopy, restoreCopy } from "./copies/restore-copy.ts";
 export { type Entry, type EntryBatch, RowBytes } from "./entry-batch.ts";
 export { type ScanRange } from "./scan.ts";
 export { type KeyInterval } from "./short-scan.ts";
-export { HISTORY_MS_MAX, type KeptHistory } from "./history.ts";
+export { type KeptHistory } from "./history.ts";
 export { type Snapshot } from "./snapshots.ts";
 export { Store, type StoreStats } from "./store.ts";
-export {
-  findLogEnd,
-  makeDirectory,
-  removeTree,
-  replaceFile,
-  storePaths,
-  timelinePath,
-} from "./store-files.ts";
 export {
   type CompressionOptions,
   type EncryptionOptions,
@@ -76,16 +38,16 @@ export {
 } from "./store-options.ts";
 export { type ReadOptions, type ScanOptions, type VersionedValue } from "./store-reads.ts";
 export { type TemporaryFile } from "./temporary-file.ts";
-export { HybridClock, type Timestamp, timestampFromMs, timestampToMs } from "./timestamp.ts";
+export { type Timestamp } from "./timestamp.ts";
 export { type LockWait, type Requester } from "./transactions/lock-wait.ts";
-export { type DeadlockStep, type LockErrorCode } from "./transactions/lock-error.ts";
-export { type PreparedRow, decodePreparedRow } from "./transactions/prepared-format.ts";
+export { type LockErrorCode } from "./transactions/lock-error.ts";
+export { type PreparedRow } from "./transactions/prepared-format.ts";
 export {
   type InDoubt,
   type PreparedOutcome,
   type PreparedTransactions,
 } from "./transactions/prepared-transactions.ts";
-export { UNORDERED, type WriteCall } from "./transactions/autocommit-write.ts";
+export { type WriteCall } from "./transactions/autocommit-write.ts";
 export {
   type CatalogDependency,
   type DependentWrite,
@@ -121,17 +83,7 @@ export {
   type TwoPhaseCommitDependencies,
 } from "./transactions/two-phase-commit.ts";
 export { type LoadResult } from "./tree-loader.ts";
-export { type TxnErrorCode, isStoreDamage } from "./txn-error.ts";
-export { IdleLog, type LogUse, RECLAIM_LOOK_MS } from "./maintenance/space-reclaimer.ts";
-export { preferredSegmentBytes, smallestSegmentBytes } from "./commit/space-reservation.ts";
-export { SEGMENT_BYTES_DEFAULT } from "@kvs/wal";
+export { type TxnErrorCode } from "./txn-error.ts";
 export { type ReaderMemory } from "./value-memory.ts";
 export type { DraftedWrite } from "./transactions/drafted-write.ts";
 export { PAGE_BYTES, type WalkedPages } from "@kvs/pager";
-export {
-  type DigestOptions,
-  type DigestPart,
-  type RowDigest,
-  type RowPosition,
-  digestRows,
-} from "./copies/row-digest.ts";

@@ -1,4 +1,41 @@
-/** For the other packages of KVS. These names may change in any release. */
+/** The public names, and those for the other packages of KVS, which may change in any release. */
+export * from "./index.ts";
+export { INLINE_CELL_BYTES_MAX, LEAF_REST_OFFSET, OVERFLOW_PAGE_BYTES } from "@kvs/btree/internal";
+export { SEGMENT_BYTES_DEFAULT } from "@kvs/wal/internal";
+export {
+  BATCH_BYTES_MAX,
+  BatchReader,
+  KEY_BYTES_MAX,
+  MUTATION_DELETE,
+  VALUE_BYTES_MAX,
+  encodeBatch,
+  encodePuts,
+  encodeDistinctInTurns,
+  onePut,
+  takeHeadroom,
+} from "./commit/batch-format.ts";
+export { appendAndWait, simpleCommitLog } from "./commit/commit-log.ts";
+export { KeySorter } from "./commit/key-sorter.ts";
+export { preferredSegmentBytes, smallestSegmentBytes } from "./commit/space-reservation.ts";
+export { wholeCopy } from "./copies/hot-copy-format.ts";
+export { writeCopy } from "./copies/hot-copy.ts";
+export { type RowPosition, digestRows } from "./copies/row-digest.ts";
 export { refuseForeignData, refuseServerFolder } from "./foreign-data.ts";
+export { HISTORY_MS_MAX } from "./history.ts";
 export { isFullyEncrypted } from "./keys/encrypt-existing.ts";
+export { dataKeysOf, listKeys } from "./keys/key-ring.ts";
+export { IdleLog, RECLAIM_LOOK_MS } from "./maintenance/space-reclaimer.ts";
+export { recordKindName } from "./recovery/engine-record.ts";
+export {
+  findLogEnd,
+  makeDirectory,
+  removeTree,
+  replaceFile,
+  storePaths,
+  timelinePath,
+} from "./store-files.ts";
 export { NO_INITIAL_FORMAT, baselineFormat, isOnlyReading } from "./store-format.ts";
+export { HybridClock, timestampFromMs, timestampToMs } from "./timestamp.ts";
+export { UNORDERED } from "./transactions/autocommit-write.ts";
+export { decodePreparedRow } from "./transactions/prepared-format.ts";
+export { isStoreDamage } from "./txn-error.ts";

@@ -1,5 +1,5 @@
-import { type PageMaker, type UndoKind } from "@kvs/btree";
-import { assert } from "@kvs/env";
+import { type PageMaker, type UndoKind } from "@kvs/btree/internal";
+import { assert } from "@kvs/env/internal";
 import {
   type Extent,
   type FileExtension,
@@ -10,7 +10,7 @@ import {
   PageView,
   pageIdOf,
   pageType,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { type MiniTransaction } from "./commit/mini-transaction.ts";
 
 /** What stands for the frame of a page that is in no frame. */

@@ -1,5 +1,11 @@
 import { type Environment, type FileLock, KvsError, type Random } from "@kvs/env";
-import { NO_PAGE, type PageFileHeader, Pager, createPageFile, toPageLsn } from "@kvs/pager";
+import {
+  NO_PAGE,
+  type PageFileHeader,
+  Pager,
+  createPageFile,
+  toPageLsn,
+} from "@kvs/pager/internal";
 import { Wal, type WalOptions } from "@kvs/wal";
 import { MAIN_TREE } from "./commit/batch-format.ts";
 import { type StreamSettings, findStreamSettings } from "./commit/stream-settings.ts";

@@ -1,7 +1,6 @@
 /** The store that `openStore` returns: it has transactions, respects them, and checks its arguments. */
 import { ByteSlabs, ByteWriter } from "@kvs/codec";
-import { type Environment } from "@kvs/env";
-import { definedOptions, requirePath, withChecks } from "@kvs/env/internal";
+import { type Environment, definedOptions, requirePath, withChecks } from "@kvs/env/internal";
 import { BatchMemory, MAIN_TREE, checkBatch } from "./commit/batch-format.ts";
 import { type StoreOptions } from "./store-options.ts";
 import { refuseServerFolder } from "./foreign-data.ts";

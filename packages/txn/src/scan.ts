@@ -2,6 +2,7 @@ import {
   Cursor,
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
+  LongValueCopier,
   MovableValue,
   NEWEST_VERSION,
   OVERFLOW_PAGE_BYTES,
@@ -21,11 +22,10 @@ import {
   leafVersion,
   readOverflow,
   valueMovesOf,
-} from "@kvs/btree";
-import { LongValueCopier } from "@kvs/btree/internal";
-import { compareBytes, copyBytes } from "@kvs/codec";
+} from "@kvs/btree/internal";
+import { compareBytes, copyBytes } from "@kvs/codec/internal";
 import { ManyFields, type TurnBudget } from "@kvs/env";
-import { PageMiss, type PageView, type Pager, pageIdOf } from "@kvs/pager";
+import { PageMiss, type PageView, type Pager, pageIdOf } from "@kvs/pager/internal";
 import { BATCH_ENTRIES_MAX, type EntryBatch, type EntryGatherer } from "./entry-batch.ts";
 import { type Timestamp } from "./timestamp.ts";
 import { type ReaderMemory } from "./value-memory.ts";

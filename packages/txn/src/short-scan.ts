@@ -8,10 +8,10 @@ import {
   type TreeState,
   cellValueAt,
   cellValueLength,
-} from "@kvs/btree";
-import { ByteSlabs, copyBytes } from "@kvs/codec";
+} from "@kvs/btree/internal";
+import { ByteSlabs, copyBytes } from "@kvs/codec/internal";
 import { type Random } from "@kvs/env";
-import { PageMiss, type Pager } from "@kvs/pager";
+import { PageMiss, type Pager } from "@kvs/pager/internal";
 import { type Entry } from "./entry-batch.ts";
 import { compareKey, loadingPages } from "./scan.ts";
 import { type Timestamp } from "./timestamp.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { txnError } from "./txn-error.ts";
 import { type Timestamp } from "./timestamp.ts";
 

@@ -1,10 +1,11 @@
 /** The checks of a user's arguments: for `openStore`, its store, and the transactions of that store. */
-import { newestFormat, utf8Length } from "@kvs/codec";
-import { type Environment, KvsError } from "@kvs/env";
+import { newestFormat, utf8Length } from "@kvs/codec/internal";
 import {
   type CallChecks,
   type Check,
   type Checks,
+  type Environment,
+  KvsError,
   aBoolean,
   aPositiveNumber,
   aString,

@@ -1,5 +1,5 @@
-import { type Disk, type Environment, parentOf } from "@kvs/env";
-import { checkWal } from "@kvs/wal";
+import { type Disk, type Environment, parentOf } from "@kvs/env/internal";
+import { checkWal } from "@kvs/wal/internal";
 
 export { replaceFile } from "@kvs/env/internal";
 

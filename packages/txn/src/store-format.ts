@@ -4,10 +4,13 @@
  *
  * Format: docs/formats/data-format.md.
  */
-import { newestFormat } from "@kvs/codec";
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
-import { CopyOnWriteDisk, type Environment, type TestHooks } from "@kvs/env";
-import { argumentError } from "@kvs/env/internal";
+import { BASELINE_FORMAT, newestFormat } from "@kvs/codec/internal";
+import {
+  CopyOnWriteDisk,
+  type Environment,
+  type TestHooks,
+  argumentError,
+} from "@kvs/env/internal";
 
 /** The advice for a program that still passes the option `initialFormat`. */
 export const NO_INITIAL_FORMAT: string =

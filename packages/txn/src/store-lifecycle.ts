@@ -1,4 +1,4 @@
-import { type Environment, TurnBudget, isKvsError, shortcutsOf } from "@kvs/env";
+import { type Environment, TurnBudget, isKvsError, shortcutsOf } from "@kvs/env/internal";
 import { type ValuePacking } from "@kvs/btree";
 import { PAGE_BYTES } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";

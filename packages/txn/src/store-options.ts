@@ -1,5 +1,10 @@
-import { type KeyProvider } from "@kvs/env";
-import { aPositiveNumber, badArgument, requireInteger, requirePath } from "@kvs/env/internal";
+import {
+  type KeyProvider,
+  aPositiveNumber,
+  badArgument,
+  requireInteger,
+  requirePath,
+} from "@kvs/env/internal";
 import { type WalArchive } from "@kvs/wal";
 import type { CommitStreamOptions } from "./commit/commit-stream.ts";
 import { HISTORY_MS_MAX } from "./history.ts";

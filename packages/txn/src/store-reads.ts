@@ -17,11 +17,16 @@ import {
   leafVersion,
   readOverflow,
   valueMovesOf,
-} from "@kvs/btree";
+} from "@kvs/btree/internal";
 import { ByteSlabs } from "@kvs/codec";
-import { type Random, type Shortcut, type TurnBudget, isKvsError } from "@kvs/env";
-import { requireBytes } from "@kvs/env/internal";
-import { PageMiss, type Pager } from "@kvs/pager";
+import {
+  type Random,
+  type Shortcut,
+  type TurnBudget,
+  isKvsError,
+  requireBytes,
+} from "@kvs/env/internal";
+import { PageMiss, type Pager } from "@kvs/pager/internal";
 import { MAIN_TREE, checkKeySize } from "./commit/batch-format.ts";
 import { type Forest } from "./forest.ts";
 import { type History } from "./history.ts";

@@ -1,7 +1,13 @@
-import { ByteSlabs, ByteWriter, newestFormat } from "@kvs/codec";
+import { ByteSlabs, ByteWriter, newestFormat } from "@kvs/codec/internal";
 import { type DrawnKey, type MapEntry } from "@kvs/btree";
-import { CopyOnWriteDisk, type Environment, type Random, TurnBudget, isKvsError } from "@kvs/env";
-import { requireArray } from "@kvs/env/internal";
+import {
+  CopyOnWriteDisk,
+  type Environment,
+  type Random,
+  TurnBudget,
+  isKvsError,
+  requireArray,
+} from "@kvs/env/internal";
 import { PAGE_BYTES, type Pager, type WalkedPages, toPageId } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { storePaths } from "./store-files.ts";

@@ -13,7 +13,7 @@ import {
   isKvsError,
   readFullyAt,
   writeFullyAt,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { txnError } from "./txn-error.ts";
 
 /** What is read, written and sealed at once. */

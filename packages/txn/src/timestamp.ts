@@ -1,4 +1,4 @@
-import { type Clock, assert } from "@kvs/env";
+import { type Clock, assert } from "@kvs/env/internal";
 
 /**
  * The time at which a batch commits, which is also the version of the rows that it writes. It comes

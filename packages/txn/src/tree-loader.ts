@@ -7,9 +7,9 @@ import {
   Probe,
   type ValuePacking,
   loadRows,
-} from "@kvs/btree";
-import { type Environment, TurnBudget, assert } from "@kvs/env";
-import { type FileExtension, PageMiss } from "@kvs/pager";
+} from "@kvs/btree/internal";
+import { type Environment, TurnBudget, assert } from "@kvs/env/internal";
+import { type FileExtension, PageMiss } from "@kvs/pager/internal";
 import { abandonBatch } from "./recovery/undo.ts";
 import { attemptMini } from "./commit/mini-transaction.ts";
 import { checkSizes } from "./commit/batch-format.ts";

@@ -1,7 +1,7 @@
-import { ByteWriter, utf8Length } from "@kvs/codec";
-import { type Clock, assert } from "@kvs/env";
+import { ByteWriter, utf8Length } from "@kvs/codec/internal";
+import { type Clock, assert } from "@kvs/env/internal";
 import { PageEditor, Probe } from "@kvs/btree";
-import { NO_PAGE, type PageId, PageView, type Pager } from "@kvs/pager";
+import { NO_PAGE, type PageId, PageView, type Pager } from "@kvs/pager/internal";
 import { type Wal } from "@kvs/wal";
 import { type LiveUndo, abandonBatch } from "./recovery/undo.ts";
 import { type MiniTransaction, attemptMini, repeatUntilDone } from "./commit/mini-transaction.ts";

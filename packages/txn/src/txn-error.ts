@@ -1,4 +1,10 @@
-import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type ErrorDetails,
+  KvsError,
+  type Outcome,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env/internal";
 
 /**
  * The error codes of the store.

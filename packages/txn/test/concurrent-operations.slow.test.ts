@@ -1,4 +1,4 @@
-import { type Environment, createRandom, isKvsError, yieldTurn } from "@kvs/env";
+import { type Environment, createRandom, isKvsError, yieldTurn } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tools/toolchain/seeds.ts";

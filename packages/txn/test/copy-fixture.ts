@@ -1,5 +1,5 @@
 import { type Environment, createRandom } from "@kvs/env";
-import { InstantWorld, type InstantWorldOptions, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type InstantWorldOptions, type SimStorage } from "@kvs/sim/internal";
 
 import { type RestoredCopy, type Store, restoreCopy } from "../src/index.ts";
 import { newStorage } from "./fixture.ts";

@@ -1,6 +1,6 @@
-import { newestFormat } from "@kvs/codec";
-import { noTestHooks } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { newestFormat } from "@kvs/codec/internal";
+import { noTestHooks } from "@kvs/env/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { openWithTransactions } from "../src/opened-store.ts";
 import { copyOf, restored } from "./copy-fixture.ts";

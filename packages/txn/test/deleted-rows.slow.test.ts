@@ -1,4 +1,4 @@
-import { type Environment, TURN_BUDGET_MS, sleep } from "@kvs/env";
+import { type Environment, TURN_BUDGET_MS, sleep } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 
 import { type ScanOptions, type Store } from "../src/index.ts";

@@ -3,7 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ByteWriter } from "@kvs/codec";
 import { expect, onTestFinished, test } from "vitest";
-import { type Mutation, appendAndWait, encodeBatch } from "../src/index.ts";
+import { type Mutation } from "../src/index.ts";
+import { appendAndWait } from "../src/commit/commit-log.ts";
+import { encodeBatch } from "../src/commit/batch-format.ts";
 import { type OpenedStore, openStore } from "../wiring/index.ts";
 
 const key = Uint8Array.of(1);

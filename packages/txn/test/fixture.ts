@@ -1,6 +1,6 @@
 import { ByteWriter } from "@kvs/codec";
 import { type Environment, createRandom, isKvsError } from "@kvs/env";
-import { InstantWorld, type InstantWorldOptions, SimStorage } from "@kvs/sim";
+import { InstantWorld, type InstantWorldOptions, SimStorage } from "@kvs/sim/internal";
 import { expect } from "vitest";
 
 import { writeMutation } from "../src/commit/batch-format.ts";

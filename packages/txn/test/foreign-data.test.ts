@@ -1,5 +1,5 @@
 import { type Environment } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { Store, restoreCopy } from "../src/index.ts";
 import { openWithTransactions } from "../src/opened-store.ts";

@@ -1,5 +1,5 @@
 import { Probe } from "@kvs/btree";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { CATALOG_TREE, encodeTreeEntry } from "../src/forest.ts";

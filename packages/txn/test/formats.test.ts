@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ByteWriter, encodeUtf8 } from "@kvs/codec";
-import { OP_INSERT, PageOps } from "@kvs/btree";
+import { ByteWriter, encodeUtf8 } from "@kvs/codec/internal";
+import { OP_INSERT, PageOps } from "@kvs/btree/internal";
 import { expect, test } from "vitest";
 import { BatchReader, MAIN_TREE, checkBatch, encodeBatch } from "../src/commit/batch-format.ts";
 import {

@@ -1,4 +1,4 @@
-import { yieldTurn } from "@kvs/env";
+import { yieldTurn } from "@kvs/env/internal";
 import {
   NO_PAGE,
   PAGE_OVERFLOW,
@@ -10,8 +10,8 @@ import {
   noLog,
   toPageId,
   toPageLsn,
-} from "@kvs/pager";
-import { InstantWorld } from "@kvs/sim";
+} from "@kvs/pager/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { newStorage } from "./fixture.ts";

@@ -1,10 +1,11 @@
 import { FORMAT_25 } from "@kvs/codec/internal";
 import { type Clock, type Environment, type Random, createRandom, sleep } from "@kvs/env";
 import { Pager, PAGE_BYTES } from "@kvs/pager";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
-import { type Mutation, Store, timestampFromMs } from "../src/index.ts";
+import { type Mutation, Store } from "../src/index.ts";
+import { timestampFromMs } from "../src/timestamp.ts";
 import { openEngine } from "../src/open-store.ts";
 import { RECORD_PADDING } from "../src/recovery/engine-record.ts";
 import { resolveStoreOptions } from "../src/store-options.ts";

@@ -1,5 +1,5 @@
 import { createRandom, sleep } from "@kvs/env";
-import { BITMAP_BITS, PAGE_BYTES } from "@kvs/pager";
+import { BITMAP_BITS, PAGE_BYTES } from "@kvs/pager/internal";
 import { type DiskCall, type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 

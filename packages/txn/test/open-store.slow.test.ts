@@ -1,5 +1,5 @@
-import { isKvsError, parentOf } from "@kvs/env";
-import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
+import { isKvsError, parentOf } from "@kvs/env/internal";
+import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { contentOf, expectSound, newStorage, put, withStore } from "./fixture.ts";

@@ -3,7 +3,8 @@ import { type DiskErrorCode } from "@kvs/env";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { BATCH_BYTES_MAX, MAIN_TREE, encodeBatch } from "../src/index.ts";
+import { BATCH_BYTES_MAX, encodeBatch } from "../src/commit/batch-format.ts";
+import { MAIN_TREE } from "../src/index.ts";
 import { bytes, codeIs, contentOf, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
 test("closing waits for every batch that was called for, those in the queue too", async () => {

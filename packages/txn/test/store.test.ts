@@ -1,4 +1,4 @@
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { MAIN_TREE, Store } from "../src/index.ts";

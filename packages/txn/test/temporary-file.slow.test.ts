@@ -1,5 +1,5 @@
 import { type Disk, type Environment, createRandom } from "@kvs/env";
-import { type DiskContext, InstantWorld, SimStorage } from "@kvs/sim";
+import { type DiskContext, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { TemporaryFile } from "../src/temporary-file.ts";
 

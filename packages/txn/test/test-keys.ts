@@ -1,4 +1,4 @@
-import { KEY_BYTES, type KeyProvider, KvsError, type WrappedKey, assert } from "@kvs/env";
+import { KEY_BYTES, type KeyProvider, KvsError, type WrappedKey, assert } from "@kvs/env/internal";
 
 /** How far a wrapped key is shifted: so that it does not show itself. */
 const SHIFT = 0x5a;

@@ -1,5 +1,5 @@
-import { concatBytes } from "@kvs/codec";
-import { assert, createRandom } from "@kvs/env";
+import { concatBytes } from "@kvs/codec/internal";
+import { assert, createRandom } from "@kvs/env/internal";
 import {
   type Best,
   CentroidBlock,

@@ -1,7 +1,6 @@
 export { type BlockCache } from "./block-cache.ts";
 export { Centroids } from "./centroids.ts";
 export { KMeans, type KMeansOptions } from "./k-means.ts";
-export { DIMENSIONS_MAX } from "./kernels.ts";
 export { type QuantizedQuery } from "./quantized.ts";
 export { type Neighbor, TopK } from "./top-k.ts";
 export { VectorMemory, type VectorMemoryOptions } from "./vector-memory.ts";

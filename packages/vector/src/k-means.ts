@@ -1,4 +1,4 @@
-import { type Random, assert } from "@kvs/env";
+import { type Random, assert } from "@kvs/env/internal";
 import { CentroidBlock, assignAll, meanOf } from "./centroid-block.ts";
 import { countOf, vectorAt } from "./quantized.ts";
 import { type VectorSpace } from "./vector-space.ts";

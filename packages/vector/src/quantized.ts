@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { ADDRESS, LANES, SCAN_COUNT_MAX } from "./kernels.ts";
 import { STAGE_BYTES, type VectorMemory } from "./vector-memory.ts";
 

@@ -1,4 +1,4 @@
-import { type WasmFunction, instantiateWasm, wasmAccess } from "@kvs/codec";
+import { type WasmFunction, instantiateWasm, wasmAccess } from "@kvs/codec/internal";
 import { ADDRESS, FLOAT32_MAX, type Kernels, LANES, ROUNDER, SCAN_ROWS } from "./kernels.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 export interface Neighbor<Item> {
   readonly distance: number;

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { BlockCache } from "./block-cache.ts";
 import { ADDRESS, DIMENSIONS_MAX, type Kernels, SCAN_ROWS, plainKernels } from "./kernels.ts";
 import { simdKernels } from "./simd-kernels.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { ADDRESS, DIMENSIONS_MAX } from "./kernels.ts";
 import { QuantizedQuery, Quantizer } from "./quantized.ts";
 import { type VectorMemory } from "./vector-memory.ts";

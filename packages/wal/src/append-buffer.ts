@@ -18,9 +18,15 @@
  * that asks one question only: does it fit into `#free`? Whatever else there is to do for a record,
  * such as sealing it, keeps `#free` at 0, and so happens in the slow path.
  */
-import { concatBytes } from "@kvs/codec";
-import { ManyFields, assert } from "@kvs/env";
-import { badArgument, requireBytes, requireInteger, requireObject } from "@kvs/env/internal";
+import { concatBytes } from "@kvs/codec/internal";
+import {
+  ManyFields,
+  assert,
+  badArgument,
+  requireBytes,
+  requireInteger,
+  requireObject,
+} from "@kvs/env/internal";
 import { type FragmentSealer, type SealKey } from "./fragment-seal.ts";
 import { FRAGMENT_MIN_BYTES, type Geometry, type Lsn, toLsn } from "./geometry.ts";
 import { type RecordCompressor } from "./record-compression.ts";

@@ -1,4 +1,4 @@
-import { type Environment, assert, yieldTurn } from "@kvs/env";
+import { type Environment, assert, yieldTurn } from "@kvs/env/internal";
 
 import type { SegmentSet } from "./segment-set.ts";
 

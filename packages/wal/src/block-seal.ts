@@ -26,8 +26,8 @@
  *
  * Format: docs/formats/wal.md.
  */
-import { readU32 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { readU32 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import {
   type FragmentSealer,
   type PlacedHeader,

@@ -1,6 +1,12 @@
-import { concatBytes } from "@kvs/codec";
-import { type DataKeys, type Environment, type KvsError, isKvsError } from "@kvs/env";
-import { optionsOf, requirePath } from "@kvs/env/internal";
+import { concatBytes } from "@kvs/codec/internal";
+import {
+  type DataKeys,
+  type Environment,
+  type KvsError,
+  isKvsError,
+  optionsOf,
+  requirePath,
+} from "@kvs/env/internal";
 
 import { sealKeyId } from "./fragment-seal.ts";
 import { type Fragment, LogCursor, payloadOf } from "./log-cursor.ts";

@@ -9,8 +9,13 @@
  * 4. `truncateAfter` overwrites bytes before it lowers `durableLsn`. A reader therefore waits while a
  *    cut is running, and discards whatever it read ahead of the cut, including errors.
  */
-import { type CancelSignal, eitherSignal, isKvsError, throwIfCanceled } from "@kvs/env";
-import { endable } from "@kvs/env/internal";
+import {
+  type CancelSignal,
+  eitherSignal,
+  endable,
+  isKvsError,
+  throwIfCanceled,
+} from "@kvs/env/internal";
 
 import { type GroupCommit } from "./group-commit.ts";
 import { type LogContents, findStartBefore, requireBoundary } from "./record-boundary.ts";

@@ -20,7 +20,7 @@
  * Source: Pillai et al., "All File Systems Are Not Created Equal" (OSDI 2014), on names that outlive
  * or precede their files.
  */
-import { type Environment, type File, isKvsError, readFullyAt } from "@kvs/env";
+import { type Environment, type File, isKvsError, readFullyAt } from "@kvs/env/internal";
 
 import { compareBytes } from "@kvs/codec";
 import { FRAGMENT_HEADER_BYTES } from "./record-format.ts";

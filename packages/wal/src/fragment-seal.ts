@@ -31,7 +31,7 @@
  *
  * Format: docs/formats/wal.md. Source: NIST SP 800-38D.
  */
-import { readU32 } from "@kvs/codec";
+import { readU32 } from "@kvs/codec/internal";
 import {
   type Cipher,
   type CipherMessage,
@@ -40,8 +40,8 @@ import {
   NonceSequence,
   type Random,
   assert,
-} from "@kvs/env";
-import { requireInteger } from "@kvs/env/internal";
+  requireInteger,
+} from "@kvs/env/internal";
 
 import { FRAGMENT_HEADER_BYTES, BLOCK_FLAGS, SEAL_BYTES, STEP_BYTES } from "./record-format.ts";
 import { LOG_ID_BYTES, type LogIdentity, putUint64 } from "./segment-format.ts";

@@ -1,5 +1,4 @@
-import { assert } from "@kvs/env";
-import { requireInteger } from "@kvs/env/internal";
+import { assert, requireInteger } from "@kvs/env/internal";
 import { FRAGMENT_HEADER_BYTES, SEAL_BYTES } from "./record-format.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 

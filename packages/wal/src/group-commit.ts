@@ -22,7 +22,7 @@ import {
   TurnBudget,
   assert,
   isKvsError,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type AppendBuffer, type Group } from "./append-buffer.ts";
 import { type Lsn } from "./geometry.ts";
 import { type SegmentSet } from "./segment-set.ts";

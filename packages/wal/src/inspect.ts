@@ -1,9 +1,11 @@
-import { hexdump } from "@kvs/codec";
-import { type DataKeys, type Environment, isKvsError } from "@kvs/env";
+import { hexdump } from "@kvs/codec/internal";
 import {
   type Check,
+  type DataKeys,
+  type Environment,
   aString,
   integerFrom,
+  isKvsError,
   numberFrom,
   optionsOf,
   requireFunction,

@@ -19,7 +19,7 @@
  * Reads are of large chunks; a fragment's payload lies in the chunk, and is valid until the next
  * `fill`. Memory: a chunk, or the largest fragment.
  */
-import { ManyFields, assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env/internal";
 
 import { FRAGMENT_MIN_BYTES, type Geometry, type Lsn } from "./geometry.ts";
 import {

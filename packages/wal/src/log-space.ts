@@ -1,4 +1,4 @@
-import { type Environment, assert, isKvsError } from "@kvs/env";
+import { type Environment, assert, isKvsError } from "@kvs/env/internal";
 
 import { type GroupCommit } from "./group-commit.ts";
 import { type SegmentSet } from "./segment-set.ts";

@@ -7,8 +7,7 @@
  * The bytes at a wrong position look the same as a damaged record. To tell the two apart, the
  * segment is read from its beginning. A valid position of a sound record never costs that read.
  */
-import { type KvsError, isKvsError } from "@kvs/env";
-import { badArgument } from "@kvs/env/internal";
+import { type KvsError, badArgument, isKvsError } from "@kvs/env/internal";
 
 import { type AppendBuffer, type Group } from "./append-buffer.ts";
 import { type Geometry } from "./geometry.ts";

@@ -12,7 +12,7 @@
  *
  * Format: docs/formats/wal.md.
  */
-import { type Compressor, type Compressors, assert, isKvsError } from "@kvs/env";
+import { type Compressor, type Compressors, assert, isKvsError } from "@kvs/env/internal";
 
 import { COMPRESSION_SHIFT, compressionOf } from "./record-format.ts";
 import { type CompressionMethod } from "./wal-options.ts";

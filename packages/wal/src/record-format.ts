@@ -25,8 +25,8 @@
  *
  * Format: docs/formats/wal.md.
  */
-import { NONCE_BYTES, TAG_BYTES, assert } from "@kvs/env";
-import { crc32Range } from "@kvs/codec";
+import { NONCE_BYTES, TAG_BYTES, assert } from "@kvs/env/internal";
+import { crc32Range } from "@kvs/codec/internal";
 
 import { getUint64, putUint64 } from "./segment-format.ts";
 

@@ -1,5 +1,5 @@
-import { concatBytes } from "@kvs/codec";
-import { assert, isKvsError } from "@kvs/env";
+import { concatBytes } from "@kvs/codec/internal";
+import { assert, isKvsError } from "@kvs/env/internal";
 
 import { type AppendBuffer, type Group } from "./append-buffer.ts";
 import { type Geometry, type Lsn } from "./geometry.ts";

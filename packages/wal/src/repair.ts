@@ -23,7 +23,7 @@
  * Source: Rebello et al., "Can Applications Recover from fsync Failures?" (USENIX ATC 2020).
  */
 import { crc32 } from "@kvs/codec";
-import { type Environment, type File, assert, readFullyAt, writeFullyAt } from "@kvs/env";
+import { type Environment, type File, assert, readFullyAt, writeFullyAt } from "@kvs/env/internal";
 import {
   MARK,
   NEW_REPAIR_NAME,

@@ -10,7 +10,7 @@
  *
  * The gain: a fragment of 170 bytes takes a quarter of the time, because long inputs are folded with vector instructions.
  */
-import { crc32, wordsOf } from "@kvs/codec";
+import { crc32, wordsOf } from "@kvs/codec/internal";
 import {
   CHECKSUM_BYTES,
   FRAGMENT_HEADER_BYTES,

@@ -27,7 +27,7 @@
  * Format: docs/formats/wal.md.
  */
 import { crc32 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 export const SEGMENT_HEADER_BYTES = 64;
 export const LOG_ID_BYTES = 8;

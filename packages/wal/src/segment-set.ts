@@ -21,7 +21,7 @@ import {
   isKvsError,
   syncParents,
   readFullyAt,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 
 import { type FoundSegment, findSegments, repairNames } from "./find-segments.ts";
 import { Geometry } from "./geometry.ts";

@@ -23,8 +23,8 @@
  * Source: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018), §3,
  * on telling a torn tail from a damaged middle.
  */
-import { type TestHooks, assert } from "@kvs/env";
-import { crc32, isAllZero } from "@kvs/codec";
+import { type TestHooks, assert } from "@kvs/env/internal";
+import { crc32, isAllZero } from "@kvs/codec/internal";
 
 import {
   CHUNK_BYTES,

@@ -95,7 +95,7 @@ export class HeadTruncation {
 }
 
 /** Internal. The maximum number of `retain` claims on one log, which allows one per Raft group. */
-export const RETENTIONS_MAX = 65_536;
+const RETENTIONS_MAX = 65_536;
 
 /** One reader's claim on a shared log, which protects records from `truncateBefore`. */
 export interface WalRetention {

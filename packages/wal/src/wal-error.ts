@@ -1,4 +1,4 @@
-import { KvsError, type ErrorDetails, isKvsError, withoutCode } from "@kvs/env";
+import { KvsError, type ErrorDetails, isKvsError, withoutCode } from "@kvs/env/internal";
 
 /**
  * The error codes of the write-ahead log.

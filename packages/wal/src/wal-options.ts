@@ -1,6 +1,6 @@
-import { type DataKeys } from "@kvs/env";
 import {
   type Check,
+  type DataKeys,
   badArgument,
   integerFrom,
   objectWith,
@@ -30,7 +30,7 @@ export const SEGMENT_BYTES_MIN = 512;
  */
 export const SEGMENT_BYTES_MAX: number = 1 << 30;
 /** The default for `maxRecordBytes`, 65 MiB. It fits a batch of 64 MiB and its envelope. */
-export const RECORD_BYTES_DEFAULT: number = (64 << 20) + (1 << 20);
+const RECORD_BYTES_DEFAULT: number = (64 << 20) + (1 << 20);
 /**
  * The upper limit for `maxRecordBytes`, 256 MiB. Readers assemble each record in memory, and never
  * accept a longer one, whatever its length field says.
@@ -40,12 +40,12 @@ export const RECORD_BYTES_MAX: number = 256 << 20;
  * The default number of segments that `truncateBefore` keeps for reuse. At 64 MiB each, they hold
  * about half a minute of writes.
  */
-export const SPARE_SEGMENTS_DEFAULT = 2;
+const SPARE_SEGMENTS_DEFAULT = 2;
 /**
  * The upper limit for `spareSegments`. More spare segments would only waste disk space and slow
  * down opening the log.
  */
-export const SPARE_SEGMENTS_MAX = 64;
+const SPARE_SEGMENTS_MAX = 64;
 /**
  * Internal. The number of buffered bytes, not yet durable, at which `room` makes writers wait. It
  * is enough for a few group commits.
@@ -53,7 +53,7 @@ export const SPARE_SEGMENTS_MAX = 64;
 export const BUFFERED_BYTES_MAX: number = 16 << 20;
 
 /** The minimum for a nonzero `sealBlockBytes`. A block of this size fits two records. */
-export const SEAL_BLOCK_BYTES_MIN = 256;
+const SEAL_BLOCK_BYTES_MIN = 256;
 /** The maximum for `sealBlockBytes`, 64 KiB. A reader must hold a whole block in memory. */
 export const SEAL_BLOCK_BYTES_MAX: number = 64 << 10;
 
@@ -61,7 +61,7 @@ export const SEAL_BLOCK_BYTES_MAX: number = 64 << 10;
  * The default for `WalCompression.fromBytes`. Compressing shorter payloads saves too little space
  * to be worth the time.
  */
-export const COMPRESS_FROM_BYTES_DEFAULT = 512;
+const COMPRESS_FROM_BYTES_DEFAULT = 512;
 
 /** The name of a compressor in `Environment.compressors`. */
 export type CompressionMethod = "zstd" | "fast";
@@ -75,7 +75,7 @@ export interface WalCompression {
 }
 
 /** The maximum for `reserveBytes`, the space reserved for urgent records: 1 GiB. */
-export const RESERVE_BYTES_MAX: number = 1 << 30;
+const RESERVE_BYTES_MAX: number = 1 << 30;
 
 /** The options of `Wal.open`. Most logs need only `path`. */
 export interface WalOptions {

@@ -1,6 +1,5 @@
-import { concatBytes } from "@kvs/codec";
-import { ManyFields } from "@kvs/env";
-import { requireInteger, requireObject } from "@kvs/env/internal";
+import { concatBytes } from "@kvs/codec/internal";
+import { ManyFields, requireInteger, requireObject } from "@kvs/env/internal";
 
 import {
   type CursorOptions,

@@ -1,5 +1,6 @@
-import { type Environment, type KvsError } from "@kvs/env";
 import {
+  type Environment,
+  type KvsError,
   aBoolean,
   badArgument,
   numberFrom,

@@ -1,5 +1,5 @@
-import { compareBytes, concatBytes } from "@kvs/codec";
-import { type Clock, KEY_BYTES, yieldTurn } from "@kvs/env";
+import { compareBytes, concatBytes } from "@kvs/codec/internal";
+import { type Clock, KEY_BYTES, yieldTurn } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test, vi } from "vitest";
 

@@ -1,5 +1,5 @@
-import { type DataKeys, KEY_BYTES } from "@kvs/env";
-import { type SimStorage, toyCiphers } from "@kvs/sim";
+import { type DataKeys, KEY_BYTES } from "@kvs/env/internal";
+import { type SimStorage, toyCiphers } from "@kvs/sim/internal";
 
 import { type Wal, type WalOptions, type WalRecord } from "../src/index.ts";
 import { newStorage, openWal, payloadOf } from "./fixture.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { checkWal } from "../src/index.ts";
+import { checkWal } from "../src/check.ts";
 import { TestKeys } from "./test-keys.ts";
 import { PATH, environmentOn, newStorage, openWal, payloadOf } from "./fixture.ts";
 

@@ -1,5 +1,5 @@
 import { createRandom, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { Wal } from "../src/index.ts";
 

@@ -1,6 +1,6 @@
-import { type Compressors, KEY_BYTES } from "@kvs/env";
+import { type Compressors, KEY_BYTES } from "@kvs/env/internal";
 import { crc32 } from "@kvs/codec";
-import { type SimStorage, toyCiphers, toyCompressors } from "@kvs/sim";
+import { type SimStorage, toyCiphers, toyCompressors } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { Wal, type WalOptions } from "../src/index.ts";

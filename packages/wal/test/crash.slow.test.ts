@@ -1,5 +1,5 @@
-import { type Random, createRandom, pick } from "@kvs/env";
-import { type SimStorage, forEachSeedAsync } from "@kvs/sim";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
+import { type SimStorage, forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 

@@ -6,7 +6,7 @@ import {
   createRandom,
   noTestHooks,
   noTrace,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type DiskCall,
   type DiskVerdict,
@@ -14,7 +14,7 @@ import {
   instantContext,
   toyCiphers,
   toyCompressors,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import { expect } from "vitest";
 
 import { Wal, type WalOptions, type WalRecord } from "../src/index.ts";

@@ -2,8 +2,8 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 
-import { hexdump } from "@kvs/codec";
-import { type DataKeys, KEY_BYTES, createRandom } from "@kvs/env";
+import { hexdump } from "@kvs/codec/internal";
+import { type DataKeys, KEY_BYTES, createRandom } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { FragmentOpener, FragmentSealer } from "../src/fragment-seal.ts";
 import { FRAGMENT_HEADER_BYTES } from "../src/record-format.ts";

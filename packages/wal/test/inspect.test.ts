@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { type DumpOptions, dumpWal } from "../src/index.ts";
+import { type DumpOptions, dumpWal } from "../src/inspect.ts";
 import { TestKeys } from "./test-keys.ts";
 import { PATH, environmentOn, newStorage, openWal, payloadOf } from "./fixture.ts";
 import { type SimStorage } from "@kvs/sim";

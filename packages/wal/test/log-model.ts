@@ -1,5 +1,5 @@
 import { type SimStorage } from "@kvs/sim";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { compareBytes } from "@kvs/codec";
 
 import { type Wal, type WalOptions, type WalRecord } from "../src/index.ts";

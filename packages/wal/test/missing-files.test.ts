@@ -1,7 +1,8 @@
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { type Wal, checkWal } from "../src/index.ts";
+import { type Wal } from "../src/index.ts";
+import { checkWal } from "../src/check.ts";
 import { MARK_OFFSET, CONTINUED_MARK } from "../src/segment-format.ts";
 import { PATH, collect, environmentOn, newStorage, openWal, payloadOf } from "./fixture.ts";
 

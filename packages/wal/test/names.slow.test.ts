@@ -3,7 +3,8 @@ import { type DiskCall, type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { seeds } from "../../../tools/toolchain/seeds.ts";
-import { type Wal, type WalOptions, checkWal } from "../src/index.ts";
+import { type Wal, type WalOptions } from "../src/index.ts";
+import { checkWal } from "../src/check.ts";
 import { PATH, environmentOn, newStorage, openWal, payloadOf, readAll } from "./fixture.ts";
 import { LogModel, checkImage, checkLog } from "./log-model.ts";
 import { runScript } from "./script.ts";

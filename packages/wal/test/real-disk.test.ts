@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
-import { Wal, checkWal } from "../src/index.ts";
+import { Wal } from "../src/index.ts";
+import { checkWal } from "../src/check.ts";
 import { payloadOf, readAll, walError } from "./fixture.ts";
 
 let root = "";

@@ -1,4 +1,4 @@
-import { wordsOf } from "@kvs/codec";
+import { wordsOf } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 
 import { FRAGMENT_HEADER_BYTES } from "../src/record-format.ts";

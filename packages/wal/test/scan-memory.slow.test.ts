@@ -1,5 +1,5 @@
-import { noTestHooks } from "@kvs/env";
-import { toyCompressors } from "@kvs/sim";
+import { noTestHooks } from "@kvs/env/internal";
+import { toyCompressors } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { RecordOpener } from "../src/record-opener.ts";

@@ -2,7 +2,9 @@ import { createRandom } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { checkWal, dumpWal, type WalOptions } from "../src/index.ts";
+import { checkWal } from "../src/check.ts";
+import { dumpWal } from "../src/inspect.ts";
+import { type WalOptions } from "../src/index.ts";
 import {
   PATH,
   environmentOn,

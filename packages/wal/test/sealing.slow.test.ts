@@ -1,6 +1,6 @@
-import { type DataKeys, KEY_BYTES, createRandom, isKvsError } from "@kvs/env";
+import { type DataKeys, KEY_BYTES, createRandom, isKvsError } from "@kvs/env/internal";
 import { crc32 } from "@kvs/codec";
-import { type SimStorage, toyCiphers } from "@kvs/sim";
+import { type SimStorage, toyCiphers } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { type Wal, type WalOptions, type WalRecord } from "../src/index.ts";

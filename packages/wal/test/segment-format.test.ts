@@ -1,4 +1,4 @@
-import { AssertionFailure, createRandom } from "@kvs/env";
+import { AssertionFailure, createRandom } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 
 import {

@@ -1,9 +1,9 @@
-import { createRandom, noTestHooks } from "@kvs/env";
+import { createRandom, noTestHooks } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 
-import { checkWal } from "../src/index.ts";
+import { checkWal } from "../src/check.ts";
 import { findTail } from "../src/tail-repair.ts";
 import {
   PATH,

@@ -1,5 +1,5 @@
-import { type DataKeys, KEY_BYTES } from "@kvs/env";
-import { toyCiphers } from "@kvs/sim";
+import { type DataKeys, KEY_BYTES } from "@kvs/env/internal";
+import { toyCiphers } from "@kvs/sim/internal";
 
 const KNOWN: readonly number[] = [1, 2, 3, 70_000, 0xffff_ffff];
 

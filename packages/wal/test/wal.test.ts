@@ -2,7 +2,9 @@ import { compareBytes } from "@kvs/codec";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { BUFFERED_BYTES_MAX, Wal, toLsn } from "../src/index.ts";
+import { BUFFERED_BYTES_MAX } from "../src/wal-options.ts";
+import { Wal } from "../src/index.ts";
+import { toLsn } from "../src/geometry.ts";
 import {
   PATH,
   environmentOn,

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** Who is measured next, and to which pair the sample belongs. */
 export interface Turn {

@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import { type Environment, type SHORTCUTS, TurnBudget } from "@kvs/env";
 import { type Collection, type Database } from "@kvs/protocol";
-import { type Store, Transactions, encodeDistinctInTurns } from "@kvs/txn";
+import { type Store, Transactions, encodeDistinctInTurns } from "@kvs/txn/internal";
 
 /** One call. `index` counts from 0, over all samples. */
 export type Work = (index: number) => Promise<unknown>;

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { closestName, isKvsError, parseShortcuts, withoutCode } from "@kvs/env";
+import { closestName, isKvsError, parseShortcuts, withoutCode } from "@kvs/env/internal";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 
 /** What the user asked for, checked as far as it can be without running anything. */

@@ -1,4 +1,4 @@
-import { type Connection, type Environment, type Listener, assert } from "@kvs/env";
+import { type Connection, type Environment, type Listener, assert } from "@kvs/env/internal";
 
 /** The slot of a call is the first four bytes of its frame. */
 const SLOT_BYTES = 4;

@@ -1,4 +1,4 @@
-import { type File, assert } from "@kvs/env";
+import { type File, assert } from "@kvs/env/internal";
 
 /** One write at most; records beyond it wait for the next. */
 const GROUP_BYTES_MAX = 1 << 20;

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { cpuMicrosOf, mainThreadMicrosOf } from "./cpu.ts";
 import { LatencyRecorder } from "./latency.ts";
 import { type Sample } from "./sample.ts";

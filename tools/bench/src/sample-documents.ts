@@ -1,4 +1,4 @@
-import { createRandom, pick } from "@kvs/env";
+import { createRandom, pick } from "@kvs/env/internal";
 
 const CITIES = ["Aachen", "Bergen", "Cork", "Dijon", "Évora", "Fès", "Graz", "Hobart"];
 const WORDS = ["amber", "brisk", "cedar", "drift", "ember", "flint", "grove", "haze", "inlet"];

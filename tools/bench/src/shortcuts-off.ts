@@ -2,7 +2,7 @@
  * The shortcuts that `--shortcuts-off` has named. They are kept in the server's variable, so that every server and every
  * other process that a suite starts inherits them.
  */
-import { type Environment, type ShortcutName, parseShortcuts } from "@kvs/env";
+import { type Environment, type ShortcutName, parseShortcuts } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 
 const VARIABLE = "KVS_SHORTCUTS_OFF";

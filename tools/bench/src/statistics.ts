@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** The middle value; the mean of the two in the middle if their number is even. */
 export function median(values: readonly number[]): number {

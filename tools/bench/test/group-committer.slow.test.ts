@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { SimStorage, instantContext } from "@kvs/sim";
+import { SimStorage, instantContext } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { GroupCommitter } from "../src/group-committer.ts";
 

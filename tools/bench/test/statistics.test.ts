@@ -1,4 +1,4 @@
-import { AssertionFailure } from "@kvs/env";
+import { AssertionFailure } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { median, medianOfPresent, percentileOf, ratioOf, spreadOf } from "../src/statistics.ts";
 

@@ -6,7 +6,7 @@ import {
   RequestCode,
   WIRE_PATH,
   helloDocument,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 const CHUNK_BYTES: number = 64 << 10;
 /** A binary message in one frame, of a client, which masks what it sends: here with zeros, which change nothing. */

@@ -5,7 +5,7 @@ import {
   createRandom,
   readFullyAt,
   writeFullyAt,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { Store } from "@kvs/txn";
 import { type Damage, PAGES_NAME, type StoreFiles, damage } from "./hostile-files.ts";

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Random } from "@kvs/env";
-import { createNodeEnvironment, fileKeyProvider, newMasterKeyLine } from "@kvs/node";
+import { createNodeEnvironment, fileKeyProvider, newMasterKeyLine } from "@kvs/node/internal";
 import { Store, restoreCopy } from "@kvs/txn";
 
 /** How a store is opened. Small figures: caches overflow, segments and checkpoints follow quickly. */

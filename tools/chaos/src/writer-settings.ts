@@ -1,4 +1,4 @@
-import { unreachable } from "@kvs/env";
+import { unreachable } from "@kvs/env/internal";
 import { type StoreSettings } from "./store-settings.ts";
 import { type Expected } from "./verify.ts";
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createRandom } from "@kvs/env";
-import { parseHistory, validateHistory } from "@kvs/sim";
+import { parseHistory, validateHistory } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { FAULTS, type Fault } from "../src/cluster/faults.ts";
 import { Sandbox } from "../src/sandbox.ts";

@@ -1,6 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { HistoryRecorder, checkSerializability, parseHistory, validateHistory } from "@kvs/sim";
+import {
+  HistoryRecorder,
+  checkSerializability,
+  parseHistory,
+  validateHistory,
+} from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { HistoryFile } from "../src/cluster/history-file.ts";
 import { Sandbox } from "../src/sandbox.ts";

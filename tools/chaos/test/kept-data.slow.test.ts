@@ -1,7 +1,7 @@
-import { ByteWriter, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, encodeUtf8 } from "@kvs/codec/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { findStoppedNode } from "@kvs/server";
-import { Store, encodeBatch } from "@kvs/txn";
+import { findStoppedNode } from "@kvs/server/internal";
+import { Store, encodeBatch } from "@kvs/txn/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Fleet, type NodeName, PATIENCE_MS, WITNESS } from "../src/cluster/fleet.ts";
 import { compareReplicas } from "../src/cluster/kept-data.ts";

@@ -6,7 +6,7 @@ import { type Socket, connect as connectTcp } from "node:net";
 import { decodeDocument, encodeDocument } from "@kvs/codec";
 import { type Connection, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { PROTOCOL_VERSION, RequestCode, WIRE_PATH, helloDocument } from "@kvs/protocol";
+import { PROTOCOL_VERSION, RequestCode, WIRE_PATH, helloDocument } from "@kvs/protocol/internal";
 import { type HolderOrder, type HolderReport, type IdleKind } from "./idle-order.ts";
 import { wait } from "./walks.ts";
 

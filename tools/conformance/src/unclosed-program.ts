@@ -10,7 +10,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { Level } from "@kvs/level";
 import { KvsKeyv } from "@kvs/level/keyv";
 import { createNodeEnvironment } from "@kvs/node";

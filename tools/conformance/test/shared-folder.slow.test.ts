@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNodeEnvironment } from "@kvs/node";
 import { type Database, ExecutorDatabase } from "@kvs/protocol";
-import { identifyFile, openWith } from "@kvs/query";
+import { identifyFile, openWith } from "@kvs/query/internal";
 import { SharedFolder } from "@kvs/sharing";
 import { APPLICATION_CASES } from "../src/all-cases.ts";
 import { SMALL_STORE, testSubject } from "./test-subject.ts";

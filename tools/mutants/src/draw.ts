@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
-import { type Random, shuffle } from "@kvs/env";
+import { type Random, shuffle } from "@kvs/env/internal";
 import { type Change, ROOT } from "./change.ts";
 import { type LineRange } from "./line-diff.ts";
 

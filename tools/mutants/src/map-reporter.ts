@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import type { BaseCoverageProvider, Reporter, TestModule, Vitest } from "vitest/node";
 import { ROOT } from "./change.ts";
 import { git } from "./line-diff.ts";

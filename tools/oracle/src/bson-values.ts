@@ -1,5 +1,5 @@
 /** Between exact values and what the package `bson` writes and reads, keeping widths and the order of names. */
-import * as kvs from "@kvs/codec";
+import * as kvs from "@kvs/codec/internal";
 import { type DocumentValue } from "@kvs/codec";
 import { BSON } from "bson";
 

@@ -1,5 +1,5 @@
 /** The collections of an application that has run for long: 99 % of their documents are finished, and its reads want the others. */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type Read, type Workload } from "./draw-workload.ts";
 
 const DOCUMENTS = 8000;

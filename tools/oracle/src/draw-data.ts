@@ -12,8 +12,8 @@ import {
   documentOf,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
-import { type Random, pick, shuffle } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Random, pick, shuffle } from "@kvs/env/internal";
 
 const decimals = (texts: string): Decimal128[] =>
   texts.split(" ").map((text) => Decimal128.fromString(text));

@@ -2,7 +2,7 @@
  * Random aggregation expressions and reshaping stages over one document of edge values. Operands are mostly fields, for
  * MongoDB computes constant parts beforehand, and so raises their errors in branches that are not taken.
  */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import {
   BSONRegExp,
   Binary,

@@ -1,6 +1,6 @@
 /** Scenarios on collections with options. The first call creates the collection, and tells both sides what they compare. */
-import { type DocumentValue, documentOf } from "@kvs/codec";
-import { type Random, pick } from "@kvs/env";
+import { type DocumentValue, documentOf } from "@kvs/codec/internal";
+import { type Random, pick } from "@kvs/env/internal";
 import { DataDrawer } from "./draw-data.ts";
 import { QueryDrawer } from "./draw-query.ts";
 import { drawWrite } from "./draw-write.ts";

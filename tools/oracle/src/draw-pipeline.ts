@@ -9,8 +9,8 @@ import {
   documentOf,
   entriesOf,
   memberOf,
-} from "@kvs/codec";
-import { type Random, pick } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Random, pick } from "@kvs/env/internal";
 import { DataDrawer, SMALL_NUMBERS } from "./draw-data.ts";
 import { QueryDrawer } from "./draw-query.ts";
 import { type Call, SELF, type Scenario, thenById } from "./scenario.ts";

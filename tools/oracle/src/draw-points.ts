@@ -1,5 +1,5 @@
 /** Points of a time series whose fields have every type, and change in every way that MongoDB compresses differently. */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { BSON, type Document } from "mongodb";
 
 export const POINT_OPTIONS = { timeField: "at", metaField: "sensor", granularity: "minutes" };

@@ -1,5 +1,5 @@
-import { type DocumentValue, RegularExpression, documentOf } from "@kvs/codec";
-import { type Random, pick } from "@kvs/env";
+import { type DocumentValue, RegularExpression, documentOf } from "@kvs/codec/internal";
+import { type Random, pick } from "@kvs/env/internal";
 import { type DataDrawer, SMALL_NUMBERS } from "./draw-data.ts";
 import { type Call, type Options } from "./scenario.ts";
 

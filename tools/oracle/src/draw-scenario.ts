@@ -1,4 +1,4 @@
-import { type DocumentValue, documentOf, toExact } from "@kvs/codec";
+import { type DocumentValue, documentOf, toExact } from "@kvs/codec/internal";
 import { type Random, createRandom } from "@kvs/env";
 import { DataDrawer } from "./draw-data.ts";
 import {

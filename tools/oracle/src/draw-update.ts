@@ -10,7 +10,7 @@ import {
   documentOf,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 
 /** A document and an update that mostly fits it. All values are exact. */
 export interface DrawnUpdate {

@@ -1,5 +1,5 @@
 /** A shop's collections, large enough to tell a seek from a scan, and the kinds of reads that applications make of them. */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 
 const ORDERS = 3000;
 const CUSTOMERS = 300;

@@ -1,6 +1,6 @@
 /** Writes on collections with indexes: simple changes of indexed fields, in every method. */
-import { type DocumentValue, documentOf, entriesOf } from "@kvs/codec";
-import { pick } from "@kvs/env";
+import { type DocumentValue, documentOf, entriesOf } from "@kvs/codec/internal";
+import { pick } from "@kvs/env/internal";
 import { type DataDrawer, SMALL_NUMBERS } from "./draw-data.ts";
 import { type QueryDrawer } from "./draw-query.ts";
 import { type Call, type Method } from "./scenario.ts";

@@ -14,7 +14,7 @@ import {
   isDocument,
   memberOf,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { DISTANT_DATE } from "./bson-values.ts";
 import { type Comparison, type DifferenceKind, differenceOf } from "./difference.ts";
 import { type Answer, type Call, type Options } from "./scenario.ts";

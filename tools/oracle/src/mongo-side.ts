@@ -11,7 +11,7 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   type Collection,
   type Document,

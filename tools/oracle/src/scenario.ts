@@ -8,7 +8,7 @@ import {
   memberOf,
   toExact,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 
 /** Calls on one collection, in their order. */
 export type Scenario = {

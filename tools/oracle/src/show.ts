@@ -8,7 +8,7 @@ import {
   type Timestamp,
   bsonTypeOf,
   entriesOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 
 /**
  * A value as text. Two exact values have the same text only if they have the same types, widths, digits and order of

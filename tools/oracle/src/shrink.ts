@@ -1,4 +1,10 @@
-import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import {
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
 import { type Call, type Scenario } from "./scenario.ts";
 
 /** A try takes some milliseconds, with indexes a hundred. */

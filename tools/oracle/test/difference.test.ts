@@ -1,4 +1,4 @@
-import { Decimal128, type DocumentValue, Double, documentOf } from "@kvs/codec";
+import { Decimal128, type DocumentValue, Double, documentOf } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { differenceOf } from "../src/difference.ts";
 import { type Answer, type Options } from "../src/scenario.ts";

@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { open } from "@kvs/query";
 import { expect, test } from "vitest";
 import { findProgram } from "../../toolchain/rigs.config.ts";

@@ -7,7 +7,7 @@ import {
   type Migration,
   encodeCatalogOptions,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { z } from "zod";
 import { type Form } from "./later-forms.ts";
 

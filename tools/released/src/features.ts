@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { connect } from "@kvs/client";
-import { Decimal128, ObjectId, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import { Decimal128, ObjectId, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
 import { type Database, type DatabaseExecutor, type ModifyRequest } from "@kvs/protocol";
 import { toPlain } from "./content.ts";
 

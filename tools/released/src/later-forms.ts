@@ -3,7 +3,7 @@
  * today's program runs it to read them and to write more.
  */
 import assert from "node:assert/strict";
-import { type HostedDatabase, encodeCatalogOptions, hostedExecutor } from "@kvs/protocol";
+import { type HostedDatabase, encodeCatalogOptions, hostedExecutor } from "@kvs/protocol/internal";
 import { toPlain } from "./content.ts";
 
 /** One stored form, in a collection of its own. */

@@ -8,7 +8,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { connect } from "@kvs/client";
 import { createNodeEnvironment } from "@kvs/node";
 import { type Database, migrate, migrationStatus } from "@kvs/protocol";
-import { openEngine } from "@kvs/query/engine";
+import { openEngine } from "@kvs/query/engine/internal";
 import { type Store } from "@kvs/txn";
 import { APPLICATION_FORMS, FIRST_REVISION, SECOND_REVISION } from "./application.ts";
 import { toPlain } from "./content.ts";

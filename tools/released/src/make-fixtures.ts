@@ -1,6 +1,6 @@
 // Makes the fixtures of a release anew, or those that are named: node tools/released/src/make-fixtures.ts RELEASE [NAME…]
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, symlinkSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { packFixture } from "./fixture.ts";
@@ -19,6 +19,8 @@ const SCRIPTS = [
   { file: "make-layer-data.ts", makers: LAYER_DATA_MAKERS, format: 22 },
   { file: "make-upgrade-data.ts", makers: UPGRADE_DATA_MAKERS, format: 24 },
 ] as const;
+/** Up to 0.2.0, the public entry points had the names that the scripts now take from `/internal`. */
+const LAST_FORMAT_WITH_PUBLIC_INTERNALS = 24;
 
 const [releaseName, ...given] = process.argv.slice(2);
 const release = RELEASES.find(({ name }) => name === releaseName);
@@ -31,6 +33,7 @@ try {
   // Beside the packages of the release, so that it imports those.
   const scripts = program.pathOf("tools/released/src");
   cpSync(fileURLToPath(new URL(".", import.meta.url)), scripts, { recursive: true });
+  if (release.format <= LAST_FORMAT_WITH_PUBLIC_INTERNALS) importPublicEntries(scripts);
   const zod = fileURLToPath(new URL("../node_modules/zod", import.meta.url));
   symlinkSync(zod, program.pathOf("node_modules/zod"));
   const runnable = SCRIPTS.filter(({ format }) => format <= release.format);
@@ -49,4 +52,10 @@ try {
   }
 } finally {
   await program.remove();
+}
+
+function importPublicEntries(scripts: string): void {
+  for (const file of globSync("*.ts", { cwd: scripts }).map((name) => join(scripts, name))) {
+    writeFileSync(file, readFileSync(file, "utf8").replaceAll('/internal";', '";'));
+  }
 }

@@ -17,8 +17,8 @@ import {
   transactionAcross,
 } from "@kvs/protocol";
 import { open } from "@kvs/query";
-import { openEngine } from "@kvs/query/engine";
-import { type SiteNode } from "@kvs/server";
+import { openEngine } from "@kvs/query/engine/internal";
+import { type SiteNode } from "@kvs/server/internal";
 import { FORMS, type Form, type FormAnswers, readForms, writeForm } from "./later-forms.ts";
 import { SMALL_FILES, crash, freePort } from "./make-data.ts";
 import { SITE_LOGIN, isArchived, isFollowing, primaryOf, startSite } from "./site.ts";

@@ -5,7 +5,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import {
   type EntryBatch,
   InProcessHub,

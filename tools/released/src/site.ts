@@ -1,6 +1,6 @@
 import { type ObjectStore } from "@kvs/archive";
 import { type Environment } from "@kvs/env";
-import { NodeSource, ReplicatedNode, Server, SiteNode } from "@kvs/server";
+import { NodeSource, ReplicatedNode, Server, SiteNode } from "@kvs/server/internal";
 import { clusterBackup } from "@kvs/server/backup";
 import { ALONE, SMALL_FILES } from "./make-data.ts";
 

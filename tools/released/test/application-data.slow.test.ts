@@ -1,6 +1,6 @@
 import { connect } from "@kvs/client";
 import { type Database, type Migration, migrate } from "@kvs/protocol";
-import { checkIndexes, openEngine } from "@kvs/query/engine";
+import { checkIndexes, openEngine } from "@kvs/query/engine/internal";
 import { type Store } from "@kvs/txn";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { openStore } from "@kvs/txn/node";
 import { openWal } from "@kvs/wal/node";
 import { describe, expect, onTestFinished, test } from "vitest";

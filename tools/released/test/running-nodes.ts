@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { type DocumentValue } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
+import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol/internal";
 import { type ClusterNode } from "@kvs/server";
 import {
   NODE_FLAGS,

@@ -1,7 +1,7 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileKeyProvider } from "@kvs/node";
-import { checkIndexes, openDatabase, openEngine } from "@kvs/query/engine";
+import { checkIndexes, openDatabase, openEngine } from "@kvs/query/engine/internal";
 import { ReplicatedNode, Server } from "@kvs/server";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ALONE, startNode } from "../src/make-data.ts";

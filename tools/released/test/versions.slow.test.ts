@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
-import * as protocol from "@kvs/protocol";
+import * as protocol from "@kvs/protocol/internal";
 import { type Database } from "@kvs/protocol";
 import { ServerProcess } from "@kvs/server-app/testing";
 import {

@@ -6,7 +6,7 @@
  */
 import { KvsError, isKvsError } from "@kvs/env";
 import { type Database, type RequestType, resolveAcross, transactionAcross } from "@kvs/protocol";
-import { type Choices, everyChoice, everyChoiceAsync } from "@kvs/sim";
+import { type Choices, everyChoice, everyChoiceAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { decisionCount, intercepted } from "../src/scenarios/across/intercepted.ts";
 import { type AcrossWorld, type Gate, addOne, counts, lost, withClusters } from "./across-world.ts";

@@ -1,4 +1,4 @@
-import { type ClientOptions, type ConnectedDatabase, connectWith } from "@kvs/client";
+import { type ClientOptions, type ConnectedDatabase, connectWith } from "@kvs/client/internal";
 import { type Clock, type Environment, KvsError, sleep } from "@kvs/env";
 import {
   type AcrossParty,

@@ -1,4 +1,4 @@
-import { NO_FAULTS } from "@kvs/sim";
+import { NO_FAULTS } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { runBackup } from "../src/scenarios/backup/backup-run.ts";
 

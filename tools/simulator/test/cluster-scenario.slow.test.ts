@@ -1,4 +1,4 @@
-import { NO_FAULTS, parseHistory, validateHistory } from "@kvs/sim";
+import { NO_FAULTS, parseHistory, validateHistory } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../toolchain/seeds.ts";
 import { ClusterRun } from "../src/scenarios/cluster/cluster-run.ts";

@@ -1,4 +1,4 @@
-import { validateHistory, parseHistory } from "@kvs/sim";
+import { validateHistory, parseHistory } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { envScenario } from "../src/scenarios/env.ts";
 import { firstRunOf, runUntil } from "./seed-runs.ts";

@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
-import { openEngine } from "@kvs/query/engine";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { openEngine } from "@kvs/query/engine/internal";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { ClusterClient } from "../src/scenarios/cluster/cluster-client.ts";
 import { ClusterHistory } from "../src/scenarios/cluster/cluster-history.ts";

@@ -1,4 +1,4 @@
-import { NO_FAULTS } from "@kvs/sim";
+import { NO_FAULTS } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../toolchain/seeds.ts";
 import { RaftRun } from "../src/scenarios/raft/raft-run.ts";

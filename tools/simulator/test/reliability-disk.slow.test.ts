@@ -1,5 +1,5 @@
 import { type Environment, type KvsError, createRandom, isKvsError, sleep } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { AcknowledgementOracle } from "../src/scenarios/storage/acknowledgement-oracle.ts";

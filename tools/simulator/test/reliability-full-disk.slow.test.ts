@@ -1,5 +1,5 @@
 import { type Environment, type KvsError, createRandom, isKvsError, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type StoreOptions } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { auditStore } from "../src/scenarios/storage/audit.ts";

@@ -1,6 +1,6 @@
 import { createRandom, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
-import { Store, VALUE_BYTES_MAX } from "@kvs/txn";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
+import { Store, VALUE_BYTES_MAX } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { LONG_SCRIPT } from "../src/scenarios/storage/long-script.ts";
 import { MAIN } from "../src/scenarios/storage/modelled-store.ts";

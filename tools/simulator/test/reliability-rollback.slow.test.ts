@@ -1,5 +1,5 @@
 import { createRandom, isKvsError } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { StorageViolation } from "../src/scenarios/storage/audit.ts";
 import { MAIN, ModelledStore } from "../src/scenarios/storage/modelled-store.ts";

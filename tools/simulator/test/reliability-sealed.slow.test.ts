@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type StoreOptions } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { findCanary } from "../src/scenarios/storage/canary.ts";

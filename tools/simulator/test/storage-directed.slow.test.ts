@@ -1,5 +1,5 @@
 import { createRandom, sleep } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type StoreOptions } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { type CrashSubject, exploreCrashes } from "../src/scenarios/storage/crash-explorer.ts";

@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { AcknowledgementOracle } from "../src/scenarios/storage/acknowledgement-oracle.ts";
 import { type CrashSubject } from "../src/scenarios/storage/crash-explorer.ts";

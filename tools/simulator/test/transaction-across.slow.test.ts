@@ -7,7 +7,7 @@ import {
   protocolError,
   resolveAcross,
   transactionAcross,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { restoreCopy } from "@kvs/txn";
 import { expect, expectTypeOf, test } from "vitest";
 import { decisionCount, intercepted } from "../src/scenarios/across/intercepted.ts";

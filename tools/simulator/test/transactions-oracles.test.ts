@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { StoreWitness } from "../src/scenarios/transactions/store-witness.ts";

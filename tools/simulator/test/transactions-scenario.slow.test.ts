@@ -1,4 +1,4 @@
-import { parseHistory, validateHistory } from "@kvs/sim";
+import { parseHistory, validateHistory } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { transactionsScenario } from "../src/scenarios/transactions.ts";
 import { firstRunOf, runUntil } from "./seed-runs.ts";

@@ -93,7 +93,8 @@ function judgeRelative(specifier: string, { file, project }: Place): string | un
   if (!target.startsWith(`${project.folder}/`) && !SHARED_FILES.has(target)) {
     return `imports "${specifier}" of another project: import its public entry`;
   }
-  if (target === `${project.folder}/src/index.ts` && !isTestFile(project, file)) {
+  const mayImportIndex = isTestFile(project, file) || posix.basename(file) === "internal.ts";
+  if (target === `${project.folder}/src/index.ts` && !mayImportIndex) {
     return `imports its own index.ts: import the file that owns the name`;
   }
   const [own, other] = [heightOf(project, file), heightOf(project, target)];
@@ -107,7 +108,8 @@ function judgeRelative(specifier: string, { file, project }: Place): string | un
 function heightOf(project: Project, file: string): number | undefined {
   const layers = project.kind === "package" ? LAYERS[project.name]?.folders : undefined;
   const sources = `${project.folder}/src/`;
-  if (!file.startsWith(sources) || file === `${sources}index.ts`) return undefined;
+  const isEntry = file === `${sources}index.ts` || file === `${sources}internal.ts`;
+  if (!file.startsWith(sources) || isEntry) return undefined;
   return layers?.findIndex((folders) =>
     folders.some((folder) => file.startsWith(`${sources}${folder}/`)),
   );

@@ -13,7 +13,7 @@ export interface Layer {
   readonly areas?: readonly Area[];
   /**
    * The folders of its `src`, from the lowest layer up. A file imports only from its own layer and those below, and
-   * nothing but `index.ts` lies outside them. The folders of one layer may import each other.
+   * nothing but `index.ts` and `internal.ts` lies outside them. The folders of one layer may import each other.
    */
   readonly folders?: readonly (readonly string[])[];
   /** Whether its own code runs without Node's types: the determinism fence. */
@@ -288,5 +288,5 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "tools/simulator": ["commander", "node:*"],
   "tools/site": ["node:*", "vite", "vitepress"],
   "tools/specifications": ["commander", "mongodb", "node:*"],
-  "tools/tidy": ["node:*"],
+  "tools/tidy": ["node:*", "rolldown"],
 };

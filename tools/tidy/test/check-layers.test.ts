@@ -28,6 +28,7 @@ test("a folder of query imports from its own layer and those below, not from abo
   expect(check("packages/query/src/plans/a.ts", "../rows/b.ts")).toEqual([]);
   expect(check("packages/query/src/indexes/text/a.ts", "../../plans/b.ts")).toEqual([]);
   expect(check("packages/query/src/index.ts", "./engine/b.ts")).toEqual([]);
+  expect(check("packages/query/src/internal.ts", "./engine/b.ts")).toEqual([]);
   expect(check("packages/query/test/rows/a.test.ts", "../../src/engine/b.ts")).toEqual([]);
   expect(check("packages/query/src/language/sort/a.ts", "../../rows/b.ts")).toEqual([
     'packages/query/src/language/sort/a.ts:1 imports "../../rows/b.ts" from a higher layer: move what it needs down, or this file up',
@@ -105,6 +106,7 @@ test("a package does not import its own index, its tests may", () => {
   expect(check("packages/wal/src/wal.ts", "./index.ts")).toHaveLength(1);
   expect(check("packages/wal/src/wal.ts", "@kvs/wal")).toHaveLength(1);
   expect(check("packages/wal/test/wal.test.ts", "../src/index.ts")).toEqual([]);
+  expect(check("packages/wal/src/internal.ts", "./index.ts")).toEqual([]);
   expect(check("packages/wal/test/readme.test.ts", "@kvs/wal")).toEqual([]);
 });
 

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { checkCircles } from "../src/check-circles.ts";
 import { checkDocuments } from "../src/check-documents.ts";
 import { checkExamples } from "../src/check-examples.ts";
+import { checkExports } from "../src/check-exports.ts";
 import { checkFaults } from "../src/check-faults.ts";
 import { checkFields } from "../src/check-fields.ts";
 import { checkLayers } from "../src/check-layers.ts";
@@ -24,6 +25,7 @@ test.for([
   ["layers", checkLayers],
   ["circles", checkCircles],
   ["manifests", checkManifests],
+  ["exports", checkExports],
   ["examples", checkExamples],
   ["fields", checkFields],
   ["words", checkWords],

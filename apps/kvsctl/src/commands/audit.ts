@@ -11,7 +11,7 @@ import {
   parseAuditPosition,
   readAudit,
   verifyAudit,
-} from "@kvs/server";
+} from "@kvs/server/internal";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "../invocation.ts";
 
 export interface VerifyFlags {

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import type { Database } from "@kvs/protocol";
-import { wholeCopy, writeCopy } from "@kvs/txn";
+import { wholeCopy, writeCopy } from "@kvs/txn/internal";
 import {
   CUT_OFF_CODES,
   CommandFailure,

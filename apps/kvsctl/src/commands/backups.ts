@@ -12,10 +12,10 @@ import {
   readRestoreWindow,
   verifyBackup,
 } from "@kvs/archive";
-import { isoOf } from "@kvs/codec";
-import { isKvsError, withoutCode } from "@kvs/env";
+import { isoOf } from "@kvs/codec/internal";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { timestampToMs } from "@kvs/txn";
+import { timestampToMs } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
 import type { Output } from "../output.ts";
 import { sizeOf } from "../units.ts";

@@ -1,6 +1,6 @@
 /** Databases and collections as a whole, and the settings of the change log. */
-import { toJson } from "@kvs/codec";
-import { durationMsOf } from "@kvs/env";
+import { toJson } from "@kvs/codec/internal";
+import { durationMsOf } from "@kvs/env/internal";
 import type {
   ChangeLogStatus,
   ChangeRetention,

@@ -1,4 +1,4 @@
-import { type DocumentValue, entriesOf, memberOf } from "@kvs/codec";
+import { type DocumentValue, entriesOf, memberOf } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import type { Database } from "@kvs/protocol";
 import { confirmDeletion } from "../ask-person.ts";

@@ -12,7 +12,7 @@ import {
   memberAdvice,
   returnNotice,
   survivalText,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
 
 /** Time for another node to say what it knows. */

@@ -10,11 +10,11 @@
 import { createHash, createHmac, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readConsoleFiles } from "@kvs/console";
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type HttpResponse, isKvsError } from "@kvs/env";
 import { createHttpGateway } from "@kvs/http";
 import { createNodeEnvironment } from "@kvs/node";
-import { type HttpGateway, protocolError } from "@kvs/protocol";
+import { type HttpGateway, protocolError } from "@kvs/protocol/internal";
 import { Server } from "@kvs/server";
 import { type DataFolder, openFolder } from "../data-folder.ts";
 import { CommandFailure, type Invocation } from "../invocation.ts";

@@ -1,9 +1,9 @@
 import { createReadStream, existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
-import { CopyOnWriteDisk } from "@kvs/env";
+import { CopyOnWriteDisk } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { restoreCopy, storePaths, writeCopy } from "@kvs/txn";
+import { restoreCopy, storePaths, writeCopy } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedNode } from "./stopped-data.ts";

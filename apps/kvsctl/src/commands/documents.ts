@@ -5,8 +5,8 @@ import {
   entriesOf,
   isDocument,
   toPlain,
-} from "@kvs/codec";
-import { closestName } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { closestName } from "@kvs/env/internal";
 import type { FindQuery, LiveResult } from "@kvs/protocol";
 import { documentsOf, idAsText } from "../document-ids.ts";
 import {

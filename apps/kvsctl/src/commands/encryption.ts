@@ -1,7 +1,7 @@
 import type { DataKeys, Environment, KeyProvider } from "@kvs/env";
-import { type KeySource, keyProvider, parseKeySource } from "@kvs/node";
+import { type KeySource, keyProvider, parseKeySource } from "@kvs/node/internal";
 import type { StoppedNode } from "@kvs/server";
-import { KeyRing, type StoreOptions, dataKeysOf, listKeys } from "@kvs/txn";
+import { KeyRing, type StoreOptions, dataKeysOf, listKeys } from "@kvs/txn/internal";
 import { CommandFailure, callersPath } from "../invocation.ts";
 
 /** Flags of every command that works on a stopped server's data. */

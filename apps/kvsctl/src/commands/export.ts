@@ -4,7 +4,7 @@ import { type FileHandle, open, realpath, stat, unlink } from "node:fs/promises"
 import { dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
-import { type ReadNotes, toJson } from "@kvs/codec";
+import { type ReadNotes, toJson } from "@kvs/codec/internal";
 import {
   BYTE_ORDER_MARK,
   FEATURES_AFTER,
@@ -15,7 +15,7 @@ import {
   type SourceFormat,
   columnsOf,
   formatOf,
-} from "@kvs/transfer";
+} from "@kvs/transfer/internal";
 import { descriptionOf } from "../document-ids.ts";
 import {
   CommandFailure,

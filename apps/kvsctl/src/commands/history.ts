@@ -10,7 +10,7 @@ import {
   isForbidden,
   parseHistory,
   validateHistory,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import type { HistoryFlags } from "./history-levels.ts";
 import { type Invocation, callersPath, unreadable } from "../invocation.ts";
 

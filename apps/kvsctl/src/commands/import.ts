@@ -12,7 +12,7 @@ import {
   type SourceWishes,
   TakenId,
   type Tally,
-} from "@kvs/transfer";
+} from "@kvs/transfer/internal";
 import { documentsOf, importTargetOf } from "../document-ids.ts";
 import { explain } from "../explain.ts";
 import { ImportProgress } from "../import/import-progress.ts";

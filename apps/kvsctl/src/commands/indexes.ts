@@ -1,4 +1,4 @@
-import { entriesOf, toJson, toPlain } from "@kvs/codec";
+import { entriesOf, toJson, toPlain } from "@kvs/codec/internal";
 import type { IndexDescription, IndexFields, IndexOptions } from "@kvs/protocol";
 import {
   CommandFailure,

@@ -1,5 +1,5 @@
-import { type Key, fromJsonOrText, toJson, toPlain } from "@kvs/codec";
-import { durationMsOf } from "@kvs/env";
+import { type Key, fromJsonOrText, toJson, toPlain } from "@kvs/codec/internal";
+import { durationMsOf } from "@kvs/env/internal";
 import type { KeyRangeOptions } from "@kvs/protocol";
 import { CommandFailure, type Invocation, noteLosses, withDatabase } from "../invocation.ts";
 import { withSource } from "../with-source.ts";

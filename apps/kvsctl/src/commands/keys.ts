@@ -1,9 +1,8 @@
 import { randomBytes } from "node:crypto";
 import type { Environment, KeyProvider } from "@kvs/env";
-import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node";
-import { findStoppedNode } from "@kvs/server";
-import { rotateLogKeys } from "@kvs/server/internal";
-import { Store, listKeys } from "@kvs/txn";
+import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node/internal";
+import { findStoppedNode, rotateLogKeys } from "@kvs/server/internal";
+import { Store, listKeys } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
 import { KEY_FLAGS, type OfflineFlags, logKeysOf, providerOf } from "./encryption.ts";
 import { type StoppedData, requireData, stoppedData } from "./stopped-data.ts";

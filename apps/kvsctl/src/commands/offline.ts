@@ -1,5 +1,5 @@
-import { describePage } from "@kvs/btree";
-import { type DataKeys, type Environment, readFullyAt } from "@kvs/env";
+import { describePage } from "@kvs/btree/internal";
+import { type DataKeys, type Environment, readFullyAt } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import {
   PAGE_BYTES,
@@ -11,9 +11,9 @@ import {
   sealedKeyOf,
   toPageId,
   verifyPages,
-} from "@kvs/pager";
-import { Store, recordKindName, storePaths } from "@kvs/txn";
-import { type SegmentCheck, checkWal, dumpWal } from "@kvs/wal";
+} from "@kvs/pager/internal";
+import { Store, recordKindName, storePaths } from "@kvs/txn/internal";
+import { type SegmentCheck, checkWal, dumpWal } from "@kvs/wal/internal";
 import { CommandFailure, type Invocation } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf, keysOf, logKeysOf } from "./encryption.ts";
 import { type StoppedData, stoppedData } from "./stopped-data.ts";

@@ -7,7 +7,7 @@ import {
   type StageExplanation,
   describeBounds,
   describeSearch,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { counted } from "../output.ts";
 
 interface Branch {

@@ -1,5 +1,5 @@
 /** `count`, `distinct`, `aggregate` and `explain`. Ctrl-C ends the process, and the server then stops the query. */
-import { type AnyDocument, entriesOf } from "@kvs/codec";
+import { type AnyDocument, entriesOf } from "@kvs/codec/internal";
 import type { FindQuery } from "@kvs/protocol";
 import { CommandFailure, type Invocation, noteIfMissing, requireName } from "../invocation.ts";
 import { withSource } from "../with-source.ts";

@@ -1,5 +1,5 @@
-import { toJson } from "@kvs/codec";
-import { closestName, quote } from "@kvs/env";
+import { toJson } from "@kvs/codec/internal";
+import { closestName, quote } from "@kvs/env/internal";
 import {
   type Database,
   type JobDescription,
@@ -9,7 +9,7 @@ import {
   type QueueStats,
   existingQueue,
   unlessForbidden,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { confirmDeletion } from "../ask-person.ts";
 import { CommandFailure, type Invocation } from "../invocation.ts";
 import { type Output, counted, harmless } from "../output.ts";

@@ -1,5 +1,5 @@
 import { createNodeEnvironment } from "@kvs/node";
-import { type ClusterRecovery, recoverCluster } from "@kvs/server";
+import { type ClusterRecovery, recoverCluster } from "@kvs/server/internal";
 import { type Invocation, callersPath } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
 import { stoppedData } from "./stopped-data.ts";

@@ -18,12 +18,12 @@ import {
   readRestoreWindow,
   restoreBackup,
 } from "@kvs/archive";
-import { decodeDocument, isoOf, toJson } from "@kvs/codec";
-import { type Environment, closestName, isKvsError } from "@kvs/env";
+import { decodeDocument, isoOf, toJson } from "@kvs/codec/internal";
+import { type Environment, closestName, isKvsError } from "@kvs/env/internal";
 import { createNodeEnvironment, renameFile } from "@kvs/node";
-import { type Database, checkCollectionName, checkDatabaseName } from "@kvs/protocol";
-import { DatabaseEngine, engineDependenciesOf } from "@kvs/query/engine";
-import { Store, storePaths } from "@kvs/txn";
+import { type Database, checkCollectionName, checkDatabaseName } from "@kvs/protocol/internal";
+import { DatabaseEngine, engineDependenciesOf } from "@kvs/query/engine/internal";
+import { Store, storePaths } from "@kvs/txn/internal";
 import {
   type Described,
   copyIndex,

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { totalmem } from "node:os";
 import { join } from "node:path";
 import { type RestoredBackup, type RestoredStoreOptions, restoreBackup } from "@kvs/archive";
-import { isoOf } from "@kvs/codec";
+import { isoOf } from "@kvs/codec/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
 import type { Moment } from "../time-argument.ts";

@@ -1,6 +1,6 @@
 /** The rules for the documents of a collection: docs/rules.md. */
 import { existsSync } from "node:fs";
-import { type AnyDocument, entriesIn, memberOf, toJson } from "@kvs/codec";
+import { type AnyDocument, entriesIn, memberOf, toJson } from "@kvs/codec/internal";
 import type { Database, DocumentRules } from "@kvs/protocol";
 import { executorOf } from "../collection-copy.ts";
 import { documentsOf, resolveId } from "../document-ids.ts";

@@ -1,4 +1,4 @@
-import { memberOf, toJson } from "@kvs/codec";
+import { memberOf, toJson } from "@kvs/codec/internal";
 import type { JsonSchema, SchemaReport, ValidationOptions } from "@kvs/protocol";
 import { CommandFailure, type Invocation, requireName, withDatabase } from "../invocation.ts";
 import { withSource } from "../with-source.ts";

@@ -1,5 +1,5 @@
 /** `search`: by words, by a vector, or by both. */
-import { type AnyDocument, Binary, entriesOf, memberOf, toJson } from "@kvs/codec";
+import { type AnyDocument, Binary, entriesOf, memberOf, toJson } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import type { SearchHighlight, SearchHit, SearchQuery } from "@kvs/protocol";
 import { CommandFailure, type Invocation, missingCollection, requireName } from "../invocation.ts";

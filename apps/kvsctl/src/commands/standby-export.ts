@@ -2,8 +2,8 @@ import { stat } from "node:fs/promises";
 import type { Writable } from "node:stream";
 import { type Environment, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { findStoppedNode } from "@kvs/server";
-import { type DivergedChange, type LogEnd, StoppedCommits } from "@kvs/server/backup";
+import { findStoppedNode } from "@kvs/server/internal";
+import { type DivergedChange, type LogEnd, StoppedCommits } from "@kvs/server/backup/internal";
 import type { Timestamp } from "@kvs/txn";
 import {
   CommandFailure,

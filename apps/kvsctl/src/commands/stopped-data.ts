@@ -1,8 +1,8 @@
 import { type Environment, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import type { Database } from "@kvs/protocol";
-import { ReplicatedNode, type StoppedNode, findStoppedNode } from "@kvs/server";
-import { storePaths } from "@kvs/txn";
+import { ReplicatedNode, type StoppedNode, findStoppedNode } from "@kvs/server/internal";
+import { storePaths } from "@kvs/txn/internal";
 import { CommandFailure, callersPath } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
 

@@ -2,7 +2,7 @@
 import type { CredentialOptions } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { type Database, checkTenantChange } from "@kvs/protocol";
+import { type Database, checkTenantChange } from "@kvs/protocol/internal";
 import {
   CommandFailure,
   type Invocation,

@@ -13,7 +13,7 @@ import {
   type MoveProgress,
   type TenantDescription,
   checkTenantChange,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { askPerson } from "../ask-person.ts";
 import {
   CommandFailure,

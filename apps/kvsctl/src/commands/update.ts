@@ -1,5 +1,5 @@
 import type { ConnectedDatabase } from "@kvs/client";
-import { type AnyDocument, entriesOf } from "@kvs/codec";
+import { type AnyDocument, entriesOf } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import type { UpdateResult } from "@kvs/protocol";
 import { documentsOf, filterOf, idAsText, resolveId } from "../document-ids.ts";

@@ -1,5 +1,5 @@
 /** `cluster verify` and `cluster repair`. A run belongs to the server, and these commands only wait for its report. */
-import { isoOf } from "@kvs/codec";
+import { isoOf } from "@kvs/codec/internal";
 import {
   type IndexFinding,
   type VerifiedCopy,
@@ -7,7 +7,7 @@ import {
   type VerifyProgress,
   type VerifyReport,
   findingsOfCopy,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import {
   CommandFailure,
   EXIT_INTERRUPTED,

@@ -7,8 +7,8 @@
  */
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { toJson } from "@kvs/codec";
-import { isKvsError, withoutCode } from "@kvs/env";
+import { toJson } from "@kvs/codec/internal";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
 import type { ChangeFeed, Commit, Database, DatabaseChange } from "@kvs/protocol";
 import {
   CUT_OFF_CODES,

@@ -1,7 +1,7 @@
 /** What the files of a server say about it. They are only read, without a lock or a key, so the server may run or refuse to start. */
 import { open, readFile, readdir, stat, statfs } from "node:fs/promises";
 import { join, relative, sep } from "node:path";
-import { PAGE_BYTES, decodeFileHeader, toPageId } from "@kvs/pager";
+import { PAGE_BYTES, decodeFileHeader, toPageId } from "@kvs/pager/internal";
 import { type LogLine, logLineWithoutData } from "@kvs/server-app";
 import { CommandFailure, callersPath } from "../invocation.ts";
 import { NODE_FILE_FIELDS, keepFields } from "./allowed-fields.ts";

@@ -1,6 +1,6 @@
 import type { ConnectedDatabase } from "@kvs/client";
 import { type ClusterStatus, type Executor, ExecutorDatabase } from "@kvs/protocol";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
 import {
   type AllowedFields,

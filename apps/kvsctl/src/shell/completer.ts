@@ -2,7 +2,7 @@
  * Completes names at the prompt. It runs none of the user's code: a chain such as `db.collection("people").find({…}).so`
  * is followed through the calls that only make a handle, and their arguments are left out.
  */
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
 import type { Collection } from "@kvs/protocol";
 import { harmless } from "../output.ts";
 import type { Evaluator } from "./evaluator.ts";

@@ -15,7 +15,7 @@ import {
   UUID,
   fromJson,
   toJson,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { CommandFailure, callersPath } from "../invocation.ts";
 import { pending } from "./pending.ts";

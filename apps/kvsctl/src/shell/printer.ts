@@ -2,7 +2,7 @@
 import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { inspect } from "node:util";
-import { type ExtendedJson, UnfitValue } from "@kvs/codec";
+import { type ExtendedJson, UnfitValue } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { explain } from "../explain.ts";
 import { CommandFailure } from "../invocation.ts";

@@ -9,9 +9,14 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectedDatabase } from "@kvs/client";
-import { type CancelSignal, eitherSignal } from "@kvs/env";
+import { type CancelSignal, eitherSignal } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { type Batches, type Database, REQUEST_FORMATS, checkDatabaseName } from "@kvs/protocol";
+import {
+  type Batches,
+  type Database,
+  REQUEST_FORMATS,
+  checkDatabaseName,
+} from "@kvs/protocol/internal";
 import type { DataFolder } from "../data-folder.ts";
 import { type Guard, guardedDatabase } from "../guarded-database.ts";
 import { type Invocation, connectTo } from "../invocation.ts";

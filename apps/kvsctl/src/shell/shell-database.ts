@@ -11,7 +11,7 @@ import {
   FIND_QUERY,
   type FindQuery,
   type IndexFields,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { CommandFailure } from "../invocation.ts";
 import { pending } from "./pending.ts";
 

@@ -8,7 +8,7 @@
  *    were set later, and only the original may decide which documents go. Nor is it open to ruled callers: with a part of
  *    the documents of a lookup, a `$nin` would allow too much.
  */
-import { type DocumentValue, encodeDocument, toHex } from "@kvs/codec";
+import { type DocumentValue, encodeDocument, toHex } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import {
   type BatchOperation,
@@ -20,7 +20,7 @@ import {
   type RawChanges,
   TTL_MS_MAX,
   readChanges,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import {
   CATALOG_LIMITS,
   type Described,

@@ -8,8 +8,8 @@
  *
  * Nothing is kept outside the clusters. A repeated move copies all data again, unless the tenant has left already.
  */
-import { toHex } from "@kvs/codec";
-import { type Clock, type Environment, hashesOf, sleep } from "@kvs/env";
+import { toHex } from "@kvs/codec/internal";
+import { type Clock, type Environment, hashesOf, sleep } from "@kvs/env/internal";
 import {
   type Database,
   type MoveProgress,
@@ -17,7 +17,7 @@ import {
   SCRAM_ITERATIONS_MIN,
   type ScramVerifier,
   scramVerifier,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { executorOf } from "../collection-copy.ts";
 import { CommandFailure } from "../invocation.ts";
 import { DatabaseCopy } from "./database-copy.ts";

@@ -5,7 +5,7 @@ import {
   decodeExactMembers,
   encodeValueKey,
   toHex,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   type CreateCollectionOptions,
   type Database,

@@ -1,10 +1,10 @@
 /** A node with classified data of every kind, and callers that reach it over each protocol on loopback. */
-import { type ConnectedDatabase, connectWith } from "@kvs/client";
-import { type Environment, MemoryDisk, type TlsCredentials, hashesOf } from "@kvs/env";
+import { type ConnectedDatabase, connectWith } from "@kvs/client/internal";
+import { type Environment, MemoryDisk, type TlsCredentials, hashesOf } from "@kvs/env/internal";
 import { createHttpGateway } from "@kvs/http";
 import { Gateway } from "@kvs/mongodb";
-import { TlsFiles, createNodeEnvironment } from "@kvs/node";
-import { type AccountChange, type Database, scramVerifier } from "@kvs/protocol";
+import { TlsFiles, createNodeEnvironment } from "@kvs/node/internal";
+import { type AccountChange, type Database, scramVerifier } from "@kvs/protocol/internal";
 import { NetworkTls, ReplicatedNode, Server } from "@kvs/server";
 import { MongoClient } from "mongodb";
 import { createHmac } from "node:crypto";

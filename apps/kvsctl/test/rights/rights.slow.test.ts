@@ -5,14 +5,14 @@
  *
  * A caller keeps its right to write, and to read another collection, so that only the check of the one right can refuse it.
  */
-import { hashesOf } from "@kvs/env";
+import { hashesOf } from "@kvs/env/internal";
 import {
   type AccountChange,
   type Grant,
   REQUEST_FORMATS,
   makeApiKey,
   parseApiKey,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import {

@@ -6,7 +6,7 @@ import {
   ExecutorDatabase,
   OpenBatches,
   type RequestType,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Document, type MongoClient } from "mongodb";
 import { type HttpCaller, MARK } from "./rights-world.ts";
 

@@ -1,15 +1,14 @@
 import { readdir } from "node:fs/promises";
 import { createNodeEnvironment } from "@kvs/node";
+import { MemorySnapshotStore, encodeConfiguration } from "@kvs/raft/internal";
 import { expect, test, vi } from "vitest";
 import {
   DiskSnapshotStore,
   InProcessHub,
   MemoryLogStore,
-  MemorySnapshotStore,
   MultiRaft,
   NetworkTransport,
   WalLogStore,
-  encodeConfiguration,
   gatherSnapshot,
   openReplica,
   packPayloads,

@@ -1,8 +1,9 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { checkWal, dumpWal, toLsn } from "@kvs/wal/internal";
 import { expect, test } from "vitest";
 import { createNodeEnvironment } from "../../src/env.ts";
-import { Wal, WalReader, checkWal, dumpWal, openWal, toLsn } from "../../src/wal.ts";
+import { Wal, WalReader, openWal } from "../../src/wal.ts";
 import {
   NOT_BOOLEANS,
   NOT_BYTES,

@@ -1,6 +1,6 @@
-import { isKvsError, withoutCode } from "@kvs/env";
-import { readKeyFile } from "@kvs/node";
-import { type AuditOptions, parseAuditKeys, parseAuditRules } from "@kvs/server";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
+import { readKeyFile } from "@kvs/node/internal";
+import { type AuditOptions, parseAuditKeys, parseAuditRules } from "@kvs/server/internal";
 import * as z from "zod/mini";
 import { choice, duration, place, size } from "./setting-schemas.ts";
 import type { SettingFiles } from "./setting-files.ts";

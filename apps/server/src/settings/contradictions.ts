@@ -1,5 +1,5 @@
-import { isKvsError, withoutCode } from "@kvs/env";
-import { parseAddress } from "@kvs/server";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
+import { parseAddress } from "@kvs/server/internal";
 import { idleAuditSettings } from "./audit-settings.ts";
 import { idleBackupSettings } from "./backup-settings.ts";
 import { checkLogin } from "./login-settings.ts";

@@ -1,4 +1,4 @@
-import { type Environment, isKvsError, parseShortcuts, withoutCode } from "@kvs/env";
+import { type Environment, isKvsError, parseShortcuts, withoutCode } from "@kvs/env/internal";
 import * as z from "zod/mini";
 import { choice, fail, withSynonyms } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";

@@ -1,5 +1,5 @@
 /** The help of kvs-server: a summary for `--help`, and every setting for `--help-all`. */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Command, Option } from "commander";
 import { showSize, showTime } from "./setting-schemas.ts";
 import { SETTINGS, type Setting, type SettingName } from "./settings.ts";

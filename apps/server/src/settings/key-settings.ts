@@ -1,5 +1,5 @@
-import { type KeyProvider, isKvsError, withoutCode } from "@kvs/env";
-import { type KeySource, keyProvider, parseKeySource } from "@kvs/node";
+import { type KeyProvider, isKvsError, withoutCode } from "@kvs/env/internal";
+import { type KeySource, keyProvider, parseKeySource } from "@kvs/node/internal";
 import * as z from "zod/mini";
 import { text } from "./setting-schemas.ts";
 import type { ServerConfig } from "./settings.ts";

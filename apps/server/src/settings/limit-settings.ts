@@ -1,11 +1,11 @@
 import { lookup } from "node:dns/promises";
-import { QUERY_MEMORY_BYTES_MIN } from "@kvs/protocol";
+import { QUERY_MEMORY_BYTES_MIN } from "@kvs/protocol/internal";
 import {
   DEFAULT_LIMITS,
   DEFAULT_RULED_LIMITS,
   type ServerOptions,
   networkFault,
-} from "@kvs/server";
+} from "@kvs/server/internal";
 import * as z from "zod/mini";
 import { duration, size, whole } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";

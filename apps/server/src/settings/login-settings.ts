@@ -1,12 +1,12 @@
 import { readFile } from "node:fs/promises";
-import { badArgument } from "@kvs/protocol";
+import { badArgument } from "@kvs/protocol/internal";
 import {
   type JwtOptions,
   type LoginMode,
   type LoginOptions,
   isLoopback,
   parseJwtKeys,
-} from "@kvs/server";
+} from "@kvs/server/internal";
 import * as z from "zod/mini";
 import { choice, duration, place, text } from "./setting-schemas.ts";
 import type { SettingFiles } from "./setting-files.ts";

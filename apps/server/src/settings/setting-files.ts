@@ -4,8 +4,8 @@
  * file that grants access: it grants nothing once it has stayed missing or empty.
  */
 import { readFile } from "node:fs/promises";
-import { type Trace, isKvsError, withoutCode } from "@kvs/env";
-import { ClientTlsFiles, FileWatch } from "@kvs/node";
+import { type Trace, isKvsError, withoutCode } from "@kvs/env/internal";
+import { ClientTlsFiles, FileWatch } from "@kvs/node/internal";
 import { invalid } from "./load-config.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
-import { isLocationName, parseOrigin } from "@kvs/server";
-import { durationMsOf } from "@kvs/env";
+import { isLocationName, parseOrigin } from "@kvs/server/internal";
+import { durationMsOf } from "@kvs/env/internal";
 import * as z from "zod/mini";
 
 /** `64MB`, `1.5 GiB`, and as Kubernetes and Docker write them: `512Mi`, `512m`. All are powers of 1024. */

@@ -1,5 +1,5 @@
 import { type Environment } from "@kvs/env";
-import { TlsFiles } from "@kvs/node";
+import { TlsFiles } from "@kvs/node/internal";
 import { NetworkTls } from "@kvs/server";
 import { flagValue, place } from "./setting-schemas.ts";
 import type { ServerConfig, Setting, SettingName } from "./settings.ts";

@@ -1,4 +1,4 @@
-import { VERIFY_DEFAULTS } from "@kvs/server";
+import { VERIFY_DEFAULTS } from "@kvs/server/internal";
 import * as z from "zod/mini";
 import { duration, fail, size } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";

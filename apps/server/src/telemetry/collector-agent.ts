@@ -1,4 +1,4 @@
-import { ClientTlsFiles, type ClientTlsTexts } from "@kvs/node";
+import { ClientTlsFiles, type ClientTlsTexts } from "@kvs/node/internal";
 import { readFileSync } from "node:fs";
 import { Agent } from "node:https";
 import { type Destination } from "./variables.ts";

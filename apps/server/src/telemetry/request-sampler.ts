@@ -5,7 +5,7 @@ import {
   SpanRecorder,
   type Tracer,
   scheduleUpkeep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import type { Tracer as SdkTracer } from "@opentelemetry/api";
 import type * as Sdk from "./sdk.ts";
 import { type Sampling } from "./variables.ts";

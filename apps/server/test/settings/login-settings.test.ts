@@ -1,4 +1,4 @@
-import { noTrace } from "@kvs/env";
+import { noTrace } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { loadConfig } from "../../src/settings/load-config.ts";
 import { jwtOptionsOf, loginOptionsOf } from "../../src/settings/login-settings.ts";

@@ -1,4 +1,4 @@
-import { connectWith } from "@kvs/client";
+import { connectWith } from "@kvs/client/internal";
 import { MemoryDisk, type TraceFields } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { createHmac } from "node:crypto";

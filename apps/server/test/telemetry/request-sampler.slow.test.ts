@@ -1,4 +1,4 @@
-import { type Clock, NOT_SAMPLED } from "@kvs/env";
+import { type Clock, NOT_SAMPLED } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { RequestSampler, TRACED_PER_SECOND } from "../../src/telemetry/request-sampler.ts";
 import * as sdk from "../../src/telemetry/sdk.ts";

@@ -5,7 +5,7 @@ import {
   assert,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type ListOptions,
   type ListedObject,

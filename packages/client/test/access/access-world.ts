@@ -15,7 +15,7 @@ import {
   type RuledLimits,
   Server,
 } from "@kvs/server";
-import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim";
+import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim/internal";
 import { type ClientOptions } from "../../src/client-options.ts";
 import { type ConnectedDatabase, connectWith } from "../../src/connect-with.ts";
 

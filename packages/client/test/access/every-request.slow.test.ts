@@ -14,8 +14,8 @@ import {
   type RequestOf,
   type RequestType,
   requestFormat,
-} from "@kvs/protocol";
-import { simulatedCertificate } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { simulatedCertificate } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import {
   type AccessWorld,

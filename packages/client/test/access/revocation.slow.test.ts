@@ -1,5 +1,5 @@
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
-import { RequestCode, SCRAM_ITERATIONS_MIN, SCRAM_SALT_BYTES } from "@kvs/protocol";
+import { RequestCode, SCRAM_ITERATIONS_MIN, SCRAM_SALT_BYTES } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import {

@@ -1,7 +1,7 @@
 /** Tenants on real nodes in a simulation. every-request.slow.test.ts walks the table of requests as a tenant. */
 
 import { encodeDocument, encodeKey } from "@kvs/codec";
-import { hashesOf } from "@kvs/env";
+import { hashesOf } from "@kvs/env/internal";
 import {
   Encoded,
   type Executor,
@@ -12,7 +12,7 @@ import {
   type TenantUsage,
   hostedExecutor,
   scramVerifier,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type ConnectedDatabase, connectWith } from "../../src/connect-with.ts";
 import { type AccessWorld, ROOT, THREE, codeOf, helloOf, withAccess } from "./access-world.ts";

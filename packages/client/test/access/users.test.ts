@@ -1,5 +1,10 @@
 import { encodeDocument } from "@kvs/codec";
-import { type ExecutorDatabase, RequestCode, parseApiKey, scramVerifier } from "@kvs/protocol";
+import {
+  type ExecutorDatabase,
+  RequestCode,
+  parseApiKey,
+  scramVerifier,
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { ROOT, THREE, codeOf, withAccess } from "./access-world.ts";
 

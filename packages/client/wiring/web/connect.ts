@@ -1,5 +1,11 @@
-import { type Environment, type Network, noTestHooks, noTrace, sharedLastId } from "@kvs/env";
-import { rejectWithCallerStack } from "@kvs/protocol";
+import {
+  type Environment,
+  type Network,
+  noTestHooks,
+  noTrace,
+  sharedLastId,
+} from "@kvs/env/internal";
+import { rejectWithCallerStack } from "@kvs/protocol/internal";
 import { type WebClientOptions, type WebDatabase, connectWeb } from "../../src/web-database.ts";
 import { WebClock } from "./web-clock.ts";
 import { connectWebSocket } from "./web-connection.ts";

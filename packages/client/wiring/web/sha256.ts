@@ -2,8 +2,8 @@
  * SHA-256 (FIPS 180-4), and HMAC and PBKDF2 with it. A library's would add 2 KB more to every page. It hashes only what a
  * login needs, and no branch or index in it depends on the values of those bytes.
  */
-import { concatBytes } from "@kvs/codec";
-import { type Clock, yieldTurn } from "@kvs/env";
+import { concatBytes } from "@kvs/codec/internal";
+import { type Clock, yieldTurn } from "@kvs/env/internal";
 
 const BLOCK_BYTES = 64;
 const [INNER_PAD, OUTER_PAD] = [0x36, 0x5c];

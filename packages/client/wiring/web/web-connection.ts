@@ -15,7 +15,7 @@ import {
   SEND_BUFFER_BYTES,
   type Timer,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 
 /** With `SEND_BUFFER_BYTES` for each look, a connection can send 250 MB a second. */
 const POLL_MS = 4;

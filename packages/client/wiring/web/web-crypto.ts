@@ -2,7 +2,7 @@
  * Chance and hashes on a web platform. `crypto.subtle` cannot give the hashes: its calls are asynchronous, and a page
  * that came over plain HTTP does not have it. It only speeds up PBKDF2.
  */
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import { type Clock, type Hashes, type Random } from "@kvs/env";
 import { hmacSha256, pbkdf2InTurns, sha256 } from "./sha256.ts";
 

@@ -1,7 +1,11 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
-import { Double, UnfitValue, fromJson, fromJsonOrText, toJson, toPlain } from "../../src/index.ts";
+import { Double } from "../../src/index.ts";
+import { UnfitValue } from "../../src/json/exact-text.ts";
+import { fromJson, fromJsonOrText } from "../../src/json/read-json.ts";
+import { toJson } from "../../src/json/write-json.ts";
+import { toPlain } from "../../src/exact-value.ts";
 
 test("values that JSON has no place for have a spelling", () => {
   expect(toJson(new Date(0))).toBe('{"$date":"1970-01-01T00:00:00.000Z"}');

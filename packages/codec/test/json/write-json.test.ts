@@ -13,13 +13,13 @@ import {
   RegularExpression,
   Timestamp,
   UUID,
-  UnfitValue,
-  documentOf,
   encodeDocument,
-  fromJson,
-  toExact,
-  toJson,
 } from "../../src/index.ts";
+import { UnfitValue } from "../../src/json/exact-text.ts";
+import { documentOf } from "../../src/value-type.ts";
+import { fromJson } from "../../src/json/read-json.ts";
+import { toExact } from "../../src/exact-value.ts";
+import { toJson } from "../../src/json/write-json.ts";
 
 /** Equal bytes mean equal types, widths and order of names. */
 function bytesOf(value: unknown): string {

@@ -1,5 +1,5 @@
 /** Requests for stored values, whose types and order of fields must survive. */
-import { type AnyDocument, type DocumentValue, fromJson, toHex, toJson } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, fromJson, toHex, toJson } from "@kvs/codec/internal";
 import { type Api, type CallOptions, type Page, path } from "./api.ts";
 
 export interface CollectionName {

@@ -1,4 +1,4 @@
-import { type DocumentValue, bsonTypeOf } from "@kvs/codec";
+import { type DocumentValue, bsonTypeOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useId, useMemo, useState } from "preact/hooks";
 import { preview, printName } from "../values/print-value.ts";

@@ -1,5 +1,5 @@
 /** The text in the editor of a cell. Its type is chosen beside it and never guessed, so `6` in a double stays a double, and in a string a string. */
-import { type DocumentValue, bsonTypeOf } from "@kvs/codec";
+import { type DocumentValue, bsonTypeOf } from "@kvs/codec/internal";
 import { printBare, printValue } from "./print-value.ts";
 import { BadValue, readValue } from "./read-value.ts";
 

@@ -7,7 +7,7 @@ import {
   isDocument,
   memberOf,
   toJson,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isVector } from "./vectors.ts";
 
 /** A vector in which more numbers differ is one change, so that it does not bury those of other fields. */

@@ -1,5 +1,5 @@
 /** What may be typed next in a filter, a sort, a document or a stage. */
-import { type BsonType, type DocumentValue, bsonTypeOf, entriesIn } from "@kvs/codec";
+import { type BsonType, type DocumentValue, bsonTypeOf, entriesIn } from "@kvs/codec/internal";
 import { printName } from "./print-value.ts";
 import { CONSTRUCTORS } from "./read-value.ts";
 

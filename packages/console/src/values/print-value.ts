@@ -12,7 +12,7 @@ import {
   entriesOf,
   isDocument,
   toJson,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { foldedVector, isVector } from "./vectors.ts";
 
 /** A list or an object of at most this many characters stays on one line. */

@@ -11,8 +11,8 @@ import {
   fromJson,
   isDocument,
   toJson,
-} from "@kvs/codec";
-import { closestName, isKvsError, withoutCode } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { closestName, isKvsError, withoutCode } from "@kvs/env/internal";
 
 /** A text is no value. The message names the cause and the place. */
 export class BadValue extends Error {

@@ -1,4 +1,11 @@
-import { Binary, type DocumentValue, documentOf, entriesOf, isDocument, toExact } from "@kvs/codec";
+import {
+  Binary,
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  toExact,
+} from "@kvs/codec/internal";
 
 /** What a list keeps of one value, in characters. A thousand of them stay below 100 MB. */
 const CHARACTERS_MAX = 32_000;

@@ -1,5 +1,5 @@
 /** A value as the lines of a tree, of which only the open branches are walked. */
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
 import { isVector } from "./vectors.ts";
 
 /** A branch shows so many of its parts at first, and so many more at each request. */

@@ -1,4 +1,4 @@
-import { toJson } from "@kvs/codec";
+import { toJson } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { readValue } from "../../src/values/read-value.ts";
 import { shorten } from "../../src/values/shorten.ts";

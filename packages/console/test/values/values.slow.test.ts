@@ -12,7 +12,7 @@ import {
   documentOf,
   toExact,
   toJson,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";

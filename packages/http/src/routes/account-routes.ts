@@ -1,4 +1,4 @@
-import { ExecutorUsers, type Grant, type Users } from "@kvs/protocol";
+import { ExecutorUsers, type Grant, type Users } from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
 import { NO_CONTENT, type Reply, json } from "../reply.ts";
 import { type Route } from "../route.ts";

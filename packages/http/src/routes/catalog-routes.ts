@@ -1,4 +1,4 @@
-import { type DocumentValue, entriesOf, toPlain } from "@kvs/codec";
+import { type DocumentValue, entriesOf, toPlain } from "@kvs/codec/internal";
 import {
   type CollectionDescription,
   type DataRequest,

@@ -1,4 +1,4 @@
-import { type WatchRequest, encodeWatch, readChanges } from "@kvs/protocol";
+import { type WatchRequest, encodeWatch, readChanges } from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
 import { ChangeEvents } from "../change-events.ts";
 import { NO_CONTENT, json } from "../reply.ts";

@@ -1,4 +1,4 @@
-import { clusterStatusDocument, compactStore } from "@kvs/protocol";
+import { clusterStatusDocument, compactStore } from "@kvs/protocol/internal";
 import { NO_CONTENT, json } from "../reply.ts";
 import { type Route } from "../route.ts";
 import {

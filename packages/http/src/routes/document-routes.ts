@@ -1,4 +1,4 @@
-import { type DocumentValue, documentOf, entriesOf, toJson } from "@kvs/codec";
+import { type DocumentValue, documentOf, entriesOf, toJson } from "@kvs/codec/internal";
 import {
   type BulkOperation,
   type BulkResult,
@@ -9,7 +9,7 @@ import {
   BATCH_OPERATIONS_MAX,
   checkReplacement,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
 import type { TagWitness, Tagged } from "../entity-tags.ts";
 import { notFound } from "../errors.ts";

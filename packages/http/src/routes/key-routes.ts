@@ -1,5 +1,5 @@
-import { type Key, decodeExact, decodeKey, toPlain } from "@kvs/codec";
-import { type KeyOperation, type RawEntry, TTL_MS_MAX, keyBounds } from "@kvs/protocol";
+import { type Key, decodeExact, decodeKey, toPlain } from "@kvs/codec/internal";
+import { type KeyOperation, type RawEntry, TTL_MS_MAX, keyBounds } from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
 import { PAGE_SIZE, pageOf } from "../cursors.ts";
 import { badRequest, notFound } from "../errors.ts";

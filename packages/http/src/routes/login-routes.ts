@@ -1,5 +1,5 @@
 import { type KvsError, isKvsError } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import { type Call } from "../call.ts";
 import { NO_CONTENT, type Reply, failure, json } from "../reply.ts";
 import { type Route } from "../route.ts";

@@ -1,4 +1,4 @@
-import { takeFullBackup } from "@kvs/protocol";
+import { takeFullBackup } from "@kvs/protocol/internal";
 import { json } from "../reply.ts";
 import { type Route } from "../route.ts";
 import { COUNT, FLAG, NUMBER, OBJECT, TEXT, choice, described, listOf, output } from "../schema.ts";

@@ -1,4 +1,4 @@
-import { encodeDocument, memberOf } from "@kvs/codec";
+import { encodeDocument, memberOf } from "@kvs/codec/internal";
 import {
   type AggregateRequest,
   type Aggregation,
@@ -13,7 +13,7 @@ import {
   aggregateRequest,
   objectOf,
   queryDocument,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
 import { PAGE_SIZE, cursorGone, exactDocument, nextInTime, pageOf } from "../cursors.ts";
 import { badRequest } from "../errors.ts";

@@ -10,7 +10,7 @@ import {
   exactReads,
   existingQueue,
   unlessForbidden,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
 import { nextInTime } from "../cursors.ts";
 import { notFound } from "../errors.ts";

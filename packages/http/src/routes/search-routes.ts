@@ -1,6 +1,11 @@
-import { type DocumentValue, decodeExact, entriesOf, memberOf, toPlain } from "@kvs/codec";
+import { type DocumentValue, decodeExact, entriesOf, memberOf, toPlain } from "@kvs/codec/internal";
 import { KvsError } from "@kvs/env";
-import { CURSOR_BATCH_BYTES, FOUND_LIMITS, OpenBatches, searchRequest } from "@kvs/protocol";
+import {
+  CURSOR_BATCH_BYTES,
+  FOUND_LIMITS,
+  OpenBatches,
+  searchRequest,
+} from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
 import { type Reply, json } from "../reply.ts";
 import type { Members } from "../request-input.ts";

@@ -1,4 +1,9 @@
-import { ExecutorTenants, type NewTenant, type TenantChange, type Tenants } from "@kvs/protocol";
+import {
+  ExecutorTenants,
+  type NewTenant,
+  type TenantChange,
+  type Tenants,
+} from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
 import { NO_CONTENT, json } from "../reply.ts";
 import { type Route } from "../route.ts";

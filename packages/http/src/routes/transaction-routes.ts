@@ -3,7 +3,7 @@ import {
   checkGlobalId,
   checkPrepareOptions,
   checkTransactionOptions,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { NO_CONTENT, committed, json } from "../reply.ts";
 import { AS, DATABASE, type Route } from "../route.ts";
 import { COUNT, FLAG, NUMBER, TEXT, choice, described, input, listOf, output } from "../schema.ts";

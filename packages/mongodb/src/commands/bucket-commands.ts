@@ -2,8 +2,14 @@
  * `mongodump` reads a time series from `system.buckets.NAME`, and `mongorestore` inserts it there. The gateway answers both
  * with the points of `NAME`, under the caller's rights to `NAME`. Where that is no time series, the name is an ordinary one.
  */
-import { type DocumentValue, documentOf, encodeDocument, entriesIn } from "@kvs/codec";
-import { type Environment, TurnBudget, isKvsError, quote, throwIfCanceled } from "@kvs/env";
+import { type DocumentValue, documentOf, encodeDocument, entriesIn } from "@kvs/codec/internal";
+import {
+  type Environment,
+  TurnBudget,
+  isKvsError,
+  quote,
+  throwIfCanceled,
+} from "@kvs/env/internal";
 import {
   type Batches,
   CURSOR_BATCH_BYTES,
@@ -12,7 +18,7 @@ import {
   type Modification,
   type TimeSeriesOptions,
   afterParts,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { BucketWriter, pointsOf } from "./buckets.ts";
 import { commit, toldError } from "./commit.ts";

@@ -33,9 +33,9 @@ import {
   toDate,
   toHex,
   valueRank,
-} from "@kvs/codec";
-import { type Random, quote } from "@kvs/env";
-import { QUERY_LIMITS, type TimeSeriesOptions } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { type Random, quote } from "@kvs/env/internal";
+import { QUERY_LIMITS, type TimeSeriesOptions } from "@kvs/protocol/internal";
 import { type Charge, type ColumnValue, columnValues } from "../wire/bson-column.ts";
 import { BsonConverter } from "../wire/bson-converter.ts";
 import { mongoError } from "./errors.ts";

@@ -9,14 +9,14 @@
  * Source: bulk-write.md of mongodb/specifications.
  */
 import { type DocumentObject, Double, type Turns, encodeDocument } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import {
   type FoundDocument,
   type Modification,
   type ModifyAnswer,
   afterParts,
   checkDatabaseName,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { commit, toldError } from "./commit.ts";
 import type { Cursors } from "./cursors.ts";

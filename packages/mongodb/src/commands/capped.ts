@@ -1,11 +1,11 @@
 /** The options of capped collections, as MongoDB's commands spell them, and the command that copies a collection into one. */
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import {
   type CollectionChanges,
   type CreateCollectionOptions,
   aggregateRequest,
   encodeCatalogOptions,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { mongoError } from "./errors.ts";
 import { afterEffect, noCollection } from "./indexes.ts";

@@ -7,8 +7,8 @@ import {
   encodeDocument,
   entriesIn,
   entriesOf,
-} from "@kvs/codec";
-import { type KvsError, isKvsError, quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type KvsError, isKvsError, quote } from "@kvs/env/internal";
 import {
   type CollectionDescription,
   type FoundDocument,
@@ -16,7 +16,7 @@ import {
   type ViewOptions,
   encodeCatalogOptions,
   listedCollection,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { cappedChanges, cappedOptions } from "./capped.ts";
 import { type Cursors, batchesOf } from "./cursors.ts";

@@ -6,8 +6,8 @@
  *
  * Source: change-streams.md of mongodb/specifications.
  */
-import { Timestamp, entriesOf, isDocument, memberOf } from "@kvs/codec";
-import { CancelSource, type Clock, TurnBudget, isKvsError, quote, sleep } from "@kvs/env";
+import { Timestamp, entriesOf, isDocument, memberOf } from "@kvs/codec/internal";
+import { CancelSource, type Clock, TurnBudget, isKvsError, quote, sleep } from "@kvs/env/internal";
 import {
   type Batch,
   CHANGES_WAIT_MS,
@@ -20,7 +20,7 @@ import {
   encodeWatch,
   protocolError,
   readChanges,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { LEADER_LOOK_MS, versionOf } from "../sessions/cluster-times.ts";
 import type { Cursors, Stream } from "./cursors.ts";

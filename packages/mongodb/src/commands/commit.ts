@@ -9,7 +9,7 @@
  * 4. The database itself cuts one `updateMany` or `deleteMany`. Drivers never repeat these two.
  * 5. An error after the first commit has the outcome `applied` or `unknown`.
  */
-import { concatBytes, encodeUtf8 } from "@kvs/codec";
+import { concatBytes, encodeUtf8 } from "@kvs/codec/internal";
 import { KvsError, isKvsError } from "@kvs/env";
 import {
   type Encoded,
@@ -20,7 +20,7 @@ import {
   type PlacedId,
   afterParts,
   cutsAfter,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Scope } from "../command.ts";
 
 /** A retry may reach a node of another release, so these two never change. */

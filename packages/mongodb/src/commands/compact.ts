@@ -1,5 +1,5 @@
-import { quote } from "@kvs/env";
-import { compactStore } from "@kvs/protocol";
+import { quote } from "@kvs/env/internal";
+import { compactStore } from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { mongoError, unsupported } from "./errors.ts";
 import { collectionOf, membersOf } from "./members.ts";

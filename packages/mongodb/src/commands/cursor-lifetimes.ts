@@ -8,7 +8,7 @@
  *
  * A session is known here only while it has cursors, and only on their node.
  */
-import { type Clock, FreshMap, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Clock, FreshMap, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import type { Command } from "../command.ts";
 import { sessionOf } from "../sessions/numbering.ts";
 

@@ -15,8 +15,8 @@
  *    the most may all be busy, as those are that wait by rule 3, and would otherwise lock the others out.
  * 6. All accounts of a tenant count as one.
  */
-import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
-import { type Environment, FreshMap, type KvsError, sleep } from "@kvs/env";
+import { DOCUMENT_MAX_BYTES } from "@kvs/codec/internal";
+import { type Environment, FreshMap, type KvsError, sleep } from "@kvs/env/internal";
 import type { CursorCharge } from "@kvs/protocol";
 import type { OpenCursor } from "./cursor-lifetimes.ts";
 import { mongoError } from "./errors.ts";

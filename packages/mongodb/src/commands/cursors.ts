@@ -10,7 +10,7 @@
  * 4. A batch counts as its owner's request memory while it grows. Once that is short, it ends at the size of KVS's own batches.
  *    A single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
  */
-import { DOCUMENT_MAX_BYTES, isShortDocument } from "@kvs/codec";
+import { DOCUMENT_MAX_BYTES, isShortDocument } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   EngineTurns,
@@ -21,7 +21,7 @@ import {
   TurnBudget,
   type Turns,
   shortcutsOf,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
@@ -32,7 +32,7 @@ import {
   type GatewayCursorContext,
   type RequestContext,
   type RequestOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { ServerParameters } from "../parameters.ts";
 import { Found, FoundBatch } from "../wire/bson.ts";

@@ -1,6 +1,6 @@
 /** `validate` and `$indexStats`. Each is about the node that is asked. */
-import { type DocumentObject, toDate } from "@kvs/codec";
-import { type RequestOf, listedIndex } from "@kvs/protocol";
+import { type DocumentObject, toDate } from "@kvs/codec/internal";
+import { type RequestOf, listedIndex } from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { mongoError } from "./errors.ts";
 import { ordinaryIndexes } from "./indexes.ts";

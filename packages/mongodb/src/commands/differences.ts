@@ -2,8 +2,8 @@
  * Notices commands that KVS accepts and MongoDB refuses. Tests of such a command pass on KVS, and the application then fails
  * on MongoDB. Applications may rely on them, so they are reported and not refused.
  */
-import { type DocumentValue, entriesIn, entriesOf, bsonTypeOf } from "@kvs/codec";
-import { isKvsError, quote } from "@kvs/env";
+import { type DocumentValue, entriesIn, entriesOf, bsonTypeOf } from "@kvs/codec/internal";
+import { isKvsError, quote } from "@kvs/env/internal";
 import type { Command, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { Members, collectionOf, firstStage, glanceAt, membersOf } from "./members.ts";

@@ -5,9 +5,15 @@
  * 1. A number that promises "nothing happened", such as `NotWritablePrimary`, is given only for the outcome `none`.
  * 2. The message of any other outcome says that the command may have taken effect.
  */
-import { type AnyDocument, decodeBase64, decodeExact, entriesOf } from "@kvs/codec";
-import { type ErrorDetails, KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
-import { Encoded, QUERY_LIMITS } from "@kvs/protocol";
+import { type AnyDocument, decodeBase64, decodeExact, entriesOf } from "@kvs/codec/internal";
+import {
+  type ErrorDetails,
+  KvsError,
+  type Outcome,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env/internal";
+import { Encoded, QUERY_LIMITS } from "@kvs/protocol/internal";
 import type { Reply } from "../command.ts";
 import { BSON_UNDEFINED } from "../wire/bson-writer.ts";
 

@@ -1,6 +1,6 @@
 /** `explain`: KVS's plans, under the names of MongoDB's stages. A write is explained by the query that finds its documents. */
-import { type DocumentValue, MemberWalk, type Turns, entriesIn } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type DocumentValue, MemberWalk, type Turns, entriesIn } from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import {
   type Aggregation,
   type Encoded,
@@ -11,7 +11,7 @@ import {
   type RequestOf,
   type StageExplanation,
   objectOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { explainedEntry } from "./bulk-write.ts";

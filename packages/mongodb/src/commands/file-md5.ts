@@ -1,7 +1,7 @@
 /** `filemd5`, with which some drivers end an upload to GridFS. */
 import { Binary, type Turns, decodeExact, encodeDocument } from "@kvs/codec";
 import type { Hashes } from "@kvs/env";
-import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT, Encoded } from "@kvs/protocol";
+import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT, Encoded } from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { mongoError, numberedError, unsupported } from "./errors.ts";

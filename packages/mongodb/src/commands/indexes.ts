@@ -6,8 +6,8 @@ import {
   encodeDocument,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
-import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env/internal";
 import {
   Encoded,
   INDEX_SYNTAX,
@@ -16,7 +16,7 @@ import {
   type RequestOf,
   SEARCH_INDEX_TYPES,
   listedIndex,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf } from "./cursors.ts";
 import { inNamespace, mongoError, unsupported } from "./errors.ts";

@@ -10,8 +10,8 @@ import {
   isEncodedObject,
   joinMembers,
   readLength,
-} from "@kvs/codec";
-import { type KvsError, quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type KvsError, quote } from "@kvs/env/internal";
 import type { Command, CommandBody } from "../command.ts";
 import { sharedWriter } from "../wire/shared-writer.ts";
 import { mongoError, unsupported } from "./errors.ts";

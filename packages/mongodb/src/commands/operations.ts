@@ -1,5 +1,10 @@
 /** `currentOp`, `$currentOp`, `killOp` and `top`, from the node's registry of operations. */
-import { type DocumentObject, type DocumentValue, decodeExact, entriesOf } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  decodeExact,
+  entriesOf,
+} from "@kvs/codec/internal";
 import { type KvsError, isKvsError } from "@kvs/env";
 import {
   type CallerDescription,
@@ -7,7 +12,7 @@ import {
   type OperationDescription,
   type RequestOf,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, CommandBody, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { requireAdmin } from "./catalog.ts";

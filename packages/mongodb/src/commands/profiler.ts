@@ -15,7 +15,7 @@ import {
   encodeDocument,
   isDocument,
   toDate,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Environment, isKvsError } from "@kvs/env";
 import {
   type Aggregation,
@@ -25,7 +25,7 @@ import {
   type QueryObserver,
   type RequestOf,
   aggregateRequest,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { errorReply, mongoError, unsupported } from "./errors.ts";

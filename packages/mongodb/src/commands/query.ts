@@ -11,14 +11,14 @@ import {
   decodeExact,
   encodeDocument,
   isEncodedObject,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   type Aggregation,
   Encoded,
   QUERY_LIMITS,
   type RequestOf,
   aggregateRequest,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Scope } from "../command.ts";
 import { readWhole } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";

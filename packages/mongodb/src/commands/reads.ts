@@ -1,5 +1,5 @@
 /** The commands that read documents. */
-import { MemberWalk, type Turns, decodeExactInTurns, encodeDocument } from "@kvs/codec";
+import { MemberWalk, type Turns, decodeExactInTurns, encodeDocument } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import {
   type AggregateIntoRequest,
@@ -12,7 +12,7 @@ import {
   type RequestOf,
   aggregateRequest,
   objectOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { indexStatsRequest } from "./diagnostics.ts";

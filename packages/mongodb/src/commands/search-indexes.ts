@@ -15,9 +15,14 @@ import {
   encodeDocument,
   entriesIn,
   isDocument,
-} from "@kvs/codec";
-import { isKvsError, quote } from "@kvs/env";
-import { Encoded, type IndexDescription, type RequestOf, vectorPartNames } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { isKvsError, quote } from "@kvs/env/internal";
+import {
+  Encoded,
+  type IndexDescription,
+  type RequestOf,
+  vectorPartNames,
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { type Cursors, batchesOf } from "./cursors.ts";

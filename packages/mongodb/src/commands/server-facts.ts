@@ -1,6 +1,6 @@
 /** The commands that describe the server. Each figure is true; what KVS does not measure is left out. */
-import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { DOCUMENT_MAX_BYTES } from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import type { Command, Reply } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import type { ServerParameters } from "../parameters.ts";

@@ -1,5 +1,5 @@
 /** `serverStatus`, and the counters behind it. They start with the gateway, and cover its port on this node. */
-import { isEncodedObject, toDate } from "@kvs/codec";
+import { isEncodedObject, toDate } from "@kvs/codec/internal";
 import { type Environment, isKvsError } from "@kvs/env";
 import type { GatewayConnections } from "@kvs/protocol";
 import type { Command, CommandBody, Reply } from "../command.ts";

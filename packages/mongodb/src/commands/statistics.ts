@@ -3,13 +3,13 @@
  * documents as BSON. The other sizes are those of the stored rows, since all collections share the files of one store.
  */
 import type { DocumentObject, Turns } from "@kvs/codec";
-import { isKvsError, quote } from "@kvs/env";
+import { isKvsError, quote } from "@kvs/env/internal";
 import {
   CURSOR_BATCH_BYTES,
   type CollectionDescription,
   type CollectionSizes,
   type RequestOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { foundSoon } from "../wire/bson.ts";
 import { mongoError } from "./errors.ts";

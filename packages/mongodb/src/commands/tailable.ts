@@ -11,7 +11,7 @@ import {
   TAIL_WAIT_MS,
   objectOf,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { LOCAL } from "../sessions/concerns.ts";
 import { type CursorOptions, type Cursors, type Stream, batchesOf } from "./cursors.ts";

@@ -1,11 +1,16 @@
 /** `usersInfo`, which the shell's `getUsers()` and `getUser()` send. */
-import { type DocumentObject, type DocumentValue, type Turns, isDocument } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  type Turns,
+  isDocument,
+} from "@kvs/codec/internal";
 import {
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_DEFAULT,
   type UserDescription,
   splitHeldRole,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { mongoError } from "./errors.ts";

@@ -8,9 +8,9 @@
  *
  * Both are definitions that every release with vector indexes can compile. The empty list keeps the field out of a dynamic mapping.
  */
-import { type DocumentValue, documentOf, entriesIn, isDocument } from "@kvs/codec";
-import { quote } from "@kvs/env";
-import { vectorPartNames } from "@kvs/protocol";
+import { type DocumentValue, documentOf, entriesIn, isDocument } from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
+import { vectorPartNames } from "@kvs/protocol/internal";
 import { memberOf } from "../hello.ts";
 import { mongoError } from "./errors.ts";
 

@@ -13,8 +13,8 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { isKvsError, quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { isKvsError, quote } from "@kvs/env/internal";
 import {
   type Aggregation,
   type CollectionDescription,
@@ -24,7 +24,7 @@ import {
   type RequestContext,
   type RequestOf,
   aggregateRequest,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Scope } from "../command.ts";
 import { mongoError, unsupported } from "./errors.ts";
 

@@ -6,7 +6,7 @@ import {
   isEncodedArray,
   isEncodedObject,
   prependMember,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Environment, type Soon, TurnBudget } from "@kvs/env";
 import { type Modification, type ModifyAnswer, type ModifyRequest } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";

@@ -8,15 +8,21 @@
  *    time can do no harm.
  * 3. If no leader answers at once, data that have reached the time are new enough. Otherwise the read waits for one.
  */
-import { ByteSlabs, type Timestamp, toDate } from "@kvs/codec";
-import { type CancelSignal, type Clock, isKvsError, sleep, throwIfCanceled } from "@kvs/env";
+import { ByteSlabs, type Timestamp, toDate } from "@kvs/codec/internal";
+import {
+  type CancelSignal,
+  type Clock,
+  isKvsError,
+  sleep,
+  throwIfCanceled,
+} from "@kvs/env/internal";
 import {
   FIRST_VERSION_MS,
   type GatewayCluster,
   type LocalReplica,
   VERSIONS_PER_MS,
   clusterTimeOfVersion,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Reply } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";
 import { BsonDocument, BsonWriter } from "../wire/bson-writer.ts";

@@ -6,7 +6,7 @@
  * 3. Reads elsewhere see that node's data. Those with an `afterClusterTime` first wait for it: see `ClusterTimes`.
  */
 import { Timestamp } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import type { GatewayCluster, ReadConsistency } from "@kvs/protocol";
 import type { Command } from "../command.ts";
 import { mongoError, unsupported } from "../commands/errors.ts";

@@ -3,7 +3,7 @@
  *
  * Source: retryable-writes.md and transactions.md of mongodb/specifications.
  */
-import { Binary, concatBytes, encodeUtf8 } from "@kvs/codec";
+import { Binary, concatBytes, encodeUtf8 } from "@kvs/codec/internal";
 import type { KvsError } from "@kvs/env";
 import type { RetryableWrite } from "@kvs/protocol";
 import type { Command, Reply } from "../command.ts";

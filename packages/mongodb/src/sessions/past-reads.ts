@@ -11,7 +11,7 @@
  */
 import { type Timestamp } from "@kvs/codec";
 import { type Clock } from "@kvs/env";
-import { type LocalReplica, VERSIONS_PER_MS } from "@kvs/protocol";
+import { type LocalReplica, VERSIONS_PER_MS } from "@kvs/protocol/internal";
 import { versionAt, versionOf } from "./cluster-times.ts";
 import { FIRST_OWN_TICK, LIFETIME_MS } from "./snapshots.ts";
 

@@ -15,7 +15,7 @@ import {
   clusterTimeOfVersion,
   executorAt,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { SESSION_IDLE_MINUTES } from "../commands/cursor-lifetimes.ts";
 import { mongoError, unsupported } from "../commands/errors.ts";

@@ -9,14 +9,14 @@
  * 4. Each counts among the few transactions that a ruled caller may have. So an unused one also ends when its owner needs that place.
  */
 import { Timestamp } from "@kvs/codec";
-import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import {
   type BeginOptions,
   type DatabaseExecutor,
   type TransactionExecutor,
   VERSIONS_PER_MS,
   clusterTimeOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Command, Handler, Reply } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";
 import { TransactionDependencies } from "./transaction-parts.ts";

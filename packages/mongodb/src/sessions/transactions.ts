@@ -10,7 +10,7 @@
  *    the state `aborted`, or from the session's row in the store, which keeps a commit from taking effect later.
  * 3. Hence this table may forget any transaction that has ended, and a new leader needs none of it.
  */
-import { encodeBase64 } from "@kvs/codec";
+import { encodeBase64 } from "@kvs/codec/internal";
 import {
   AssertionFailure,
   CancelSource,
@@ -23,7 +23,7 @@ import {
   isKvsError,
   scheduleUpkeep,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import type { BeginOptions, Executor, RetryableWrite, TransactionExecutor } from "@kvs/protocol";
 import type { Command, DatabaseUse, Reply, Scope } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";

@@ -7,7 +7,7 @@
  * The wait covers all that was committed when the command ended, so a retry or a write that changed
  * nothing waits for the earlier write that it depends on.
  */
-import { type DocumentValue, isDocument } from "@kvs/codec";
+import { type DocumentValue, isDocument } from "@kvs/codec/internal";
 import { type Clock, type KvsError, isKvsError, sleep } from "@kvs/env";
 import type { GatewayCluster, GatewayPort } from "@kvs/protocol";
 import type { Command, Reply } from "../command.ts";

@@ -17,7 +17,7 @@
  *
  * Source: src/mongo/bson/column in MongoDB's repository, whose README describes the format.
  */
-import { DOCUMENT_DEPTH_MAX, concatBytes } from "@kvs/codec";
+import { DOCUMENT_DEPTH_MAX, concatBytes } from "@kvs/codec/internal";
 import { Bson, conversionError, readInt32, textEnd, valueEnd } from "./bson-element.ts";
 
 /** A value of BSON without a name. */

@@ -21,7 +21,7 @@ import {
   checkDocumentInTurns,
   encodeDocumentInto,
   isUtf8,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import {
   Bson,

@@ -8,8 +8,8 @@
  *
  * Source: bsonspec.org, version 1.1.
  */
-import { type CodecErrorCode, decodeUtf8, isUtf8 } from "@kvs/codec";
-import { KvsError, quote } from "@kvs/env";
+import { type CodecErrorCode, decodeUtf8, isUtf8 } from "@kvs/codec/internal";
+import { KvsError, quote } from "@kvs/env/internal";
 
 export const Bson = {
   DOUBLE: 0x01,

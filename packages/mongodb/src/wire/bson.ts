@@ -1,5 +1,5 @@
 /** Whole documents, from BSON to the stored encoding and back. */
-import { ByteSlabs, SHORT_LIVED_SLAB_BYTES, type Turns } from "@kvs/codec";
+import { ByteSlabs, SHORT_LIVED_SLAB_BYTES, type Turns } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { type FoundDocument } from "@kvs/protocol";
 import { BsonConverter } from "./bson-converter.ts";

@@ -5,7 +5,7 @@ import {
   encodeDocument,
   isUtf8,
   readName,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { KvsError, isKvsError } from "@kvs/env";
 import { type CommandBody } from "../command.ts";
 import { BsonConverter, type BsonValue } from "./bson-converter.ts";

@@ -14,7 +14,7 @@
  *
  * Source: OP_MSG.md and OP_COMPRESSED.md of mongodb/specifications.
  */
-import { ByteSlabs, concatBytes } from "@kvs/codec";
+import { ByteSlabs, concatBytes } from "@kvs/codec/internal";
 import {
   type Environment,
   type KvsError,

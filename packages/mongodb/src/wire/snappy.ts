@@ -9,7 +9,7 @@
  *
  * Libraries for JavaScript do a message in one step, which for 48 MB would outlast an election timeout. This takes turns.
  */
-import { ByteWriter, type Turns, varintLength, writeVarint } from "@kvs/codec";
+import { ByteWriter, type Turns, varintLength, writeVarint } from "@kvs/codec/internal";
 import type { StandardCompressor } from "@kvs/env";
 import { readInt32 } from "./bson-element.ts";
 import { messageError } from "./message-body.ts";

@@ -27,8 +27,8 @@ import {
   readUnsigned,
   tokenEnd,
   wordsOf,
-} from "@kvs/codec";
-import { assert } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { Bson, OLD_BINARY, conversionError } from "./bson-element.ts";
 import { storedPath } from "./stored-path.ts";
 

@@ -1,4 +1,4 @@
-import { SHAPE_OF, Shape, readLength, tokenEnd } from "@kvs/codec";
+import { SHAPE_OF, Shape, readLength, tokenEnd } from "@kvs/codec/internal";
 import { stepOf } from "./bson-element.ts";
 
 /** The names and positions that lead to the name or value at an offset of the stored encoding. */

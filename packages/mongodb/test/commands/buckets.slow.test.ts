@@ -1,7 +1,7 @@
 /** The fixture holds buckets of MongoDB 8.3: `node tools/oracle/src/record-buckets.ts FILE` writes it. */
 import { readFileSync } from "node:fs";
 import { brotliDecompressSync } from "node:zlib";
-import { type AnyDocument, decodeExact, entriesOf, toJson } from "@kvs/codec";
+import { type AnyDocument, decodeExact, entriesOf, toJson } from "@kvs/codec/internal";
 import { createRandom, isKvsError } from "@kvs/env";
 import type { TimeSeriesOptions } from "@kvs/protocol";
 import { Binary, type Document, deserialize, serialize } from "bson";

@@ -1,5 +1,11 @@
 import { type DocumentValue, encodeDocument } from "@kvs/codec";
-import { CancelSource, type Environment, MemoryBudget, createRandom, noTestHooks } from "@kvs/env";
+import {
+  CancelSource,
+  type Environment,
+  MemoryBudget,
+  createRandom,
+  noTestHooks,
+} from "@kvs/env/internal";
 import type { Batches, CursorCharge, FoundDocument } from "@kvs/protocol";
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
 import { KvsError, type Outcome } from "@kvs/env";
-import { afterParts } from "@kvs/protocol";
+import { afterParts } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { errorReply, inNamespace, mongoError } from "../../src/commands/errors.ts";
 

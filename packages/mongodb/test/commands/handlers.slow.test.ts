@@ -1,5 +1,5 @@
 import { KvsError } from "@kvs/env";
-import { type Executor, hostedExecutor, notLeader } from "@kvs/protocol";
+import { type Executor, hostedExecutor, notLeader } from "@kvs/protocol/internal";
 import { BSON, type Db, type MongoClient, ObjectId } from "mongodb";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Command } from "../../src/command.ts";

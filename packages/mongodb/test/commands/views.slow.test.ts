@@ -1,4 +1,4 @@
-import { encodeCatalogOptions, hostedExecutor } from "@kvs/protocol";
+import { encodeCatalogOptions, hostedExecutor } from "@kvs/protocol/internal";
 import type { BSON, Db, MongoClient } from "mongodb";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startWithAccounts } from "../raw-client.ts";

@@ -1,5 +1,5 @@
 /** Real nodes with gateways in a simulation, and clients that speak MongoDB's protocol to them. */
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import { type ByteStream, type Environment, isKvsError, sleep } from "@kvs/env";
 import { ReplicatedNode, Server } from "@kvs/server";
 import { Simulation } from "@kvs/sim";

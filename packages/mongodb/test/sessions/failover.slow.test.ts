@@ -1,4 +1,4 @@
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import type { Document } from "bson";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";

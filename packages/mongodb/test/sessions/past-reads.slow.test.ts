@@ -1,5 +1,5 @@
 import { sleep } from "@kvs/env";
-import { VERSIONS_PER_MS } from "@kvs/protocol";
+import { VERSIONS_PER_MS } from "@kvs/protocol/internal";
 import { type Document, Timestamp } from "bson";
 import { expect, test } from "vitest";
 import { type Cluster, NODES, withCluster } from "./cluster.ts";

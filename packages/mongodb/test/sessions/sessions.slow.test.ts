@@ -1,6 +1,6 @@
 /** Commands as they are on the wire, in virtual time. MongoDB 8.3 gives the same codes, where it has the same rule. */
-import { encodeUtf8 } from "@kvs/codec";
-import { hostedExecutor } from "@kvs/protocol";
+import { encodeUtf8 } from "@kvs/codec/internal";
+import { hostedExecutor } from "@kvs/protocol/internal";
 import { EngineDatabases } from "@kvs/server/testing";
 import { type Document, Long, Timestamp } from "bson";
 import { expect, test } from "vitest";

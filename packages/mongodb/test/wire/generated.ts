@@ -1,4 +1,4 @@
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import * as bson from "bson";
 
 /** Documents of every type that KVS stores, in the classes of the package `bson`, with lengths around each header's bounds. */

@@ -1,8 +1,15 @@
-import { Double, ObjectId, concatBytes, decodeExact, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import {
+  Double,
+  ObjectId,
+  concatBytes,
+  decodeExact,
+  encodeDocument,
+  encodeUtf8,
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { Encoded } from "@kvs/protocol";
-import { toyCompressors } from "@kvs/sim";
+import { toyCompressors } from "@kvs/sim/internal";
 import * as bson from "bson";
 import * as zlib from "node:zlib";
 import { expect, test } from "vitest";

@@ -28,7 +28,7 @@ import {
   type Outcome,
   type Trace,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Stats,
   close as closeFd,

@@ -7,7 +7,7 @@ import {
   KvsError,
   type WrappedKey,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { timingSafeEqual } from "node:crypto";
 
 /** How long a command or one request to a service may take, unless its source says otherwise. */

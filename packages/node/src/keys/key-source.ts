@@ -1,4 +1,4 @@
-import { type KeyProvider, KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { type KeyProvider, KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
 import { type AwsKeySource, awsKeyProvider } from "./aws-key-provider.ts";
 import { type CommandKeySource, commandKeyProvider } from "./command-key-provider.ts";
 import { fileKeyProvider } from "./file-key-provider.ts";

@@ -8,7 +8,7 @@ import {
   TAG_BYTES,
   type WrappedKey,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { createSecretKey, randomBytes } from "node:crypto";
 import { nodeCiphers } from "../node-ciphers.ts";
 

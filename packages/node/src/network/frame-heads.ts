@@ -1,4 +1,4 @@
-import { FRAME_MAX_BYTES } from "@kvs/env";
+import { FRAME_MAX_BYTES } from "@kvs/env/internal";
 import { endianness } from "node:os";
 
 /** The longest head: two bytes, a length of eight, a mask of four. */

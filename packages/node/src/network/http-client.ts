@@ -4,7 +4,7 @@ import {
   type HttpResponse,
   type KvsError,
   type NetworkErrorCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import type * as http from "node:http";
 import * as https from "node:https";
 import { headerMap, joinBytes } from "./http-message.ts";

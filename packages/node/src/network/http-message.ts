@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import type { IncomingHttpHeaders } from "node:http";
 
 /** Headers as one text for each name, in the order in which they came; repeated ones joined. */

@@ -15,8 +15,8 @@ import {
   KvsError,
   type Trace,
   type UnreadBody,
-} from "@kvs/env";
-import { belongsToOwner } from "@kvs/env/internal";
+  belongsToOwner,
+} from "@kvs/env/internal";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Untimed } from "./socket-bounds.ts";
 import { headerMap, splitTarget } from "./http-message.ts";

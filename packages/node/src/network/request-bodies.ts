@@ -22,7 +22,7 @@ import {
   LONG_FRAME_BYTES,
   MemoryBudget,
   type UnreadBody,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import type { IncomingMessage } from "node:http";
 import { oneEachTurn, setImmediate } from "../real-timers.ts";
 

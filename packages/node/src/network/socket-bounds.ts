@@ -1,5 +1,5 @@
 /** Bounds on the sockets of a port that the servers of Node.js lack. */
-import { SEND_BUFFER_BYTES } from "@kvs/env";
+import { SEND_BUFFER_BYTES } from "@kvs/env/internal";
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from "node:http";
 import { type Socket } from "node:net";
 import { type WebSocket } from "ws";

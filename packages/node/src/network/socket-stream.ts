@@ -15,7 +15,7 @@ import {
   type StreamConnectOptions,
   type StreamHandlers,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type Socket, connect, isIP } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { fromSocketError, networkError, unusableTls } from "./network-error.ts";

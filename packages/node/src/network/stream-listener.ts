@@ -1,4 +1,4 @@
-import { type Listener, type ServerTls, type StreamListenOptions, assert } from "@kvs/env";
+import { type Listener, type ServerTls, type StreamListenOptions, assert } from "@kvs/env/internal";
 import { type Server, type Socket, createServer } from "node:net";
 import {
   CONNECTIONS_MAX,

@@ -30,7 +30,7 @@ import {
   SEND_BUFFER_BYTES,
   SEND_BUFFER_MAX_BYTES,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { randomInt } from "node:crypto";
 import { type Socket } from "node:net";
 import { WebSocket } from "ws";

@@ -13,7 +13,7 @@ import {
   type ProxiedClient,
   type ServerTls,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import type * as http from "node:http";
 import { type Socket } from "node:net";
 import { type Duplex } from "node:stream";

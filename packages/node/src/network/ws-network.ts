@@ -14,7 +14,7 @@ import {
   type Trace,
   type TurnBudget,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { AcceptBatches } from "./accept-batches.ts";

@@ -18,7 +18,7 @@ import {
   SEND_BUFFER_MAX_BYTES,
   type StreamHandlers,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type MainCalls,
   OWN_WEIGHT,

@@ -14,7 +14,7 @@
  * 4. The network thread blocks while more than `BACKLOG_BYTES` of its messages are unread, as the sockets would stand
  *    still on a busy main thread. The main thread never blocks, so the two cannot wait for each other.
  */
-import { LONG_FRAME_BYTES } from "@kvs/env";
+import { LONG_FRAME_BYTES } from "@kvs/env/internal";
 import type { MessagePort, Worker } from "node:worker_threads";
 
 const MESSAGE_BYTES: number = LONG_FRAME_BYTES;

@@ -21,7 +21,7 @@ import {
   type Trace,
   assert,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { createSecureContext } from "node:tls";
 import type { Worker } from "node:worker_threads";
 import { failedAnswer } from "../network/http-service.ts";

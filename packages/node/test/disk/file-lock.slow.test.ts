@@ -1,4 +1,4 @@
-import { noTrace } from "@kvs/env";
+import { noTrace } from "@kvs/env/internal";
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { cp, readFile, rename, rm, writeFile } from "node:fs/promises";

@@ -8,7 +8,7 @@
  */
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { noTrace } from "@kvs/env";
+import { noTrace } from "@kvs/env/internal";
 import { NodeDisk } from "../../src/disk/node-disk.ts";
 
 const path = process.argv[2];

@@ -1,4 +1,4 @@
-import { noTrace } from "@kvs/env";
+import { noTrace } from "@kvs/env/internal";
 import { spawnSync } from "node:child_process";
 import { chmod, mkdir, mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -106,7 +106,7 @@ test("a directory is synced; a missing one is not", async () => {
 
 /** A program that is no administrator: it syncs the directory that it is told. */
 const SYNC_AS_USER = `
-  import { noTrace } from "${import.meta.resolve("@kvs/env")}";
+  import { noTrace } from "${import.meta.resolve("@kvs/env/internal")}";
   import { NodeDisk } from "${import.meta.resolve("../../src/disk/node-disk.ts")}";
   const disk = new NodeDisk("/", noTrace);
   if (process.getuid() === 0) process.setuid(65_534);

@@ -7,7 +7,7 @@ import {
   readFullyAt,
   readFullyAtSync,
   writeFullyAt,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { readdirSync, readlinkSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -2,7 +2,8 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { fileKeyProvider, keyProvider, newMasterKeyLine } from "../../src/index.ts";
+import { fileKeyProvider, keyProvider } from "../../src/index.ts";
+import { newMasterKeyLine } from "../../src/keys/master-key-provider.ts";
 import { IS_WINDOWS } from "../../src/disk/windows-files.ts";
 import { tempFolder } from "../temp-folder.ts";
 

@@ -1,5 +1,7 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { type KeySource, keyProvider, newMasterKeyLine, parseKeySource } from "../../src/index.ts";
+import { type KeySource, keyProvider } from "../../src/index.ts";
+import { newMasterKeyLine } from "../../src/keys/master-key-provider.ts";
+import { parseKeySource } from "../../src/keys/key-source.ts";
 
 const DATA_KEY = Uint8Array.from({ length: 32 }, (_, at) => at);
 const VAULT = "vault address=https://vault.test key=kvs";

@@ -2,7 +2,9 @@ import { chmod, mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type KeyProvider } from "@kvs/env";
 import { expect, onTestFinished, test } from "vitest";
-import { fileKeyProvider, newMasterKeyLine, variableKeyProvider } from "../../src/index.ts";
+import { fileKeyProvider } from "../../src/index.ts";
+import { newMasterKeyLine } from "../../src/keys/master-key-provider.ts";
+import { variableKeyProvider } from "../../src/keys/variable-key-provider.ts";
 import { tempFolder } from "../temp-folder.ts";
 
 const DATA_KEY = Uint8Array.from({ length: 32 }, (_, at) => at);

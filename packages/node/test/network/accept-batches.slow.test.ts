@@ -1,4 +1,4 @@
-import { TurnBudget, noTrace } from "@kvs/env";
+import { TurnBudget, noTrace } from "@kvs/env/internal";
 import { execFileSync } from "node:child_process";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";

@@ -3,7 +3,7 @@ import {
   type HttpHandler,
   type HttpRequest,
   type TraceFields,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";

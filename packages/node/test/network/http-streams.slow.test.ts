@@ -1,4 +1,4 @@
-import { type HttpBodyStream, noTrace } from "@kvs/env";
+import { type HttpBodyStream, noTrace } from "@kvs/env/internal";
 import { once } from "node:events";
 import { type Socket, connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";

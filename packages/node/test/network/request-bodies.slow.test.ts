@@ -1,4 +1,4 @@
-import { HTTP_BODY_MAX_BYTES, type HttpHandler, noTrace } from "@kvs/env";
+import { HTTP_BODY_MAX_BYTES, type HttpHandler, noTrace } from "@kvs/env/internal";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { type Socket } from "node:net";
 import { text as readText } from "node:stream/consumers";

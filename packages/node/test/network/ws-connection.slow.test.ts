@@ -1,4 +1,4 @@
-import { AssertionFailure, type Connection, SEND_BUFFER_BYTES } from "@kvs/env";
+import { AssertionFailure, type Connection, SEND_BUFFER_BYTES } from "@kvs/env/internal";
 import { once } from "node:events";
 import { connect as connectTcp } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";

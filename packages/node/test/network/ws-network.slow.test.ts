@@ -1,4 +1,4 @@
-import { AssertionFailure } from "@kvs/env";
+import { AssertionFailure } from "@kvs/env/internal";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { type AddressInfo, connect as connectTcp, createServer } from "node:net";

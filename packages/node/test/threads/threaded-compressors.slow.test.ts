@@ -1,4 +1,4 @@
-import { type CompressionMethod, createRandom, noTrace } from "@kvs/env";
+import { type CompressionMethod, createRandom, noTrace } from "@kvs/env/internal";
 import type { Worker } from "node:worker_threads";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { SLOT_BYTES } from "../../src/threads/compression-calls.ts";

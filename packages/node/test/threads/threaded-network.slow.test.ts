@@ -4,7 +4,7 @@ import {
   SEND_BUFFER_BYTES,
   type TraceFields,
   noTrace,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type NetworkTlsSubject, networkConformance } from "@kvs/sim";
 import { execFile } from "node:child_process";
 import { once } from "node:events";

@@ -7,15 +7,15 @@ import {
   encodeDocument,
   encodeValueKey,
   toExact,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   type CancelSignal,
   CancelSource,
   eitherSignal,
+  endable,
   isKvsError,
   throwIfCanceled,
-} from "@kvs/env";
-import { endable } from "@kvs/env/internal";
+} from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import type { LiveReaders } from "./live/live-query.ts";
 import { withCallerStack } from "./caller-stack.ts";

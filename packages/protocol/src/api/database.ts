@@ -1,5 +1,11 @@
-import { type DocumentValue, toPlain } from "@kvs/codec";
-import { type CancelSignal, type Clock, type Random, quote, throwIfCanceled } from "@kvs/env";
+import { type DocumentValue, toPlain } from "@kvs/codec/internal";
+import {
+  type CancelSignal,
+  type Clock,
+  type Random,
+  quote,
+  throwIfCanceled,
+} from "@kvs/env/internal";
 import type { RunningCommits } from "./transactions/at-commit.ts";
 import { CallerStackExecutor, withCallerStack } from "./caller-stack.ts";
 import {

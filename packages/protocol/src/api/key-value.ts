@@ -1,5 +1,5 @@
 import { type DocumentValue, type Key, type KeyPart, decodeDocument, decodeKey } from "@kvs/codec";
-import { throwIfCanceled } from "@kvs/env";
+import { throwIfCanceled } from "@kvs/env/internal";
 import { batchTooLarge, checkInteger, refuseCallback } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import { type Executor, OpenBatches, PLAIN } from "../executors/executor.ts";
@@ -298,7 +298,7 @@ export class ExecutorKeyValue implements KeyValue {
 }
 
 /** Adds the methods of a `KeyScan` to a generator, which stays one: programs call its `next` and `return`. */
-export function keyScanOf<V, K>(
+function keyScanOf<V, K>(
   entries: AsyncGenerator<KeyEntry<V, K>>,
 ): KeyScan<V, K> & AsyncGenerator<KeyEntry<V, K>> {
   return Object.assign(entries, { toArray, first });

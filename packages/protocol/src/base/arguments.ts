@@ -1,4 +1,4 @@
-import { type KvsError, describeValue } from "@kvs/env";
+import { type KvsError, describeValue } from "@kvs/env/internal";
 import { BATCH_OPERATIONS_MAX } from "./limits.ts";
 import { protocolError } from "./protocol-error.ts";
 

@@ -1,4 +1,4 @@
-import { closestName } from "@kvs/env";
+import { closestName } from "@kvs/env/internal";
 import { describeGiven } from "./arguments.ts";
 import { protocolError } from "./protocol-error.ts";
 

@@ -1,4 +1,4 @@
-import { FRAME_MAX_BYTES } from "@kvs/env";
+import { FRAME_MAX_BYTES } from "@kvs/env/internal";
 
 /** The version of the protocol that this package speaks. */
 export const PROTOCOL_VERSION = 1;

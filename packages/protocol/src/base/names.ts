@@ -1,5 +1,5 @@
-import { utf8Length } from "@kvs/codec";
-import { describeValue } from "@kvs/env";
+import { utf8Length } from "@kvs/codec/internal";
+import { describeValue } from "@kvs/env/internal";
 import { protocolError } from "./protocol-error.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** The JSON Schema for a type of ArkType, through the option `fallback` of its converter. */
-import { type AnyDocument, memberOf } from "@kvs/codec";
+import { type AnyDocument, memberOf } from "@kvs/codec/internal";
 import {
   type Convert,
   IPV6,

@@ -6,7 +6,7 @@ import {
   type Key,
   SeriesDecoder,
   encodeKey,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 
 /** An already encoded key, value or document of a request, such as one from the wire. */
 export class Encoded {

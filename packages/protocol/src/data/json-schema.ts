@@ -1,5 +1,5 @@
 /** Rewrites JSON Schemas in the client. The database compiles and checks them. */
-import { type DocumentValue, documentOf, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, documentOf, entriesOf, isDocument } from "@kvs/codec/internal";
 
 /** The keywords of one subschema. */
 export type Keywords = Record<string, unknown>;

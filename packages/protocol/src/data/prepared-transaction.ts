@@ -1,4 +1,4 @@
-import { utf8Length } from "@kvs/codec";
+import { utf8Length } from "@kvs/codec/internal";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
 

@@ -1,6 +1,6 @@
 /** The ways in which a caller may write the parts of a query. Client and database read them alike. */
-import { type DocumentValue, adviceAgainst } from "@kvs/codec";
-import { KvsError, describeValue } from "@kvs/env";
+import { type DocumentValue, adviceAgainst } from "@kvs/codec/internal";
+import { KvsError, describeValue } from "@kvs/env/internal";
 import { KnownOptions } from "../base/known-options.ts";
 
 /** A query in MongoDB's syntax. */

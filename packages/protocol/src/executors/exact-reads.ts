@@ -1,4 +1,4 @@
-import { type DocumentObject, decodeExact, decodeExactInto } from "@kvs/codec";
+import { type DocumentObject, decodeExact, decodeExactInto } from "@kvs/codec/internal";
 import { FOUND_LIMITS, type FoundDocument } from "../data/encoded.ts";
 import { type Batches, type Executor, OpenBatches } from "./executor.ts";
 import { type AnswerTo, REQUEST_FORMATS } from "../requests/requests.ts";

@@ -2,7 +2,7 @@
  * Gives each sampled request a span, with the names of OpenTelemetry's conventions for databases. A client, an embedded
  * database and a server all use it. The layers below find the span in `RequestContext.span`.
  */
-import { type Span, type SpanKind, type SpanParent, type Tracer, endWith } from "@kvs/env";
+import { type Span, type SpanKind, type SpanParent, type Tracer, endWith } from "@kvs/env/internal";
 import { type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";
 import {
   type Batches,

@@ -6,7 +6,7 @@ import {
   decodeDocument,
   encodeDocument,
   isEncodedObject,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { DocumentCondition } from "../api/collections/collection.ts";
 import type { FindQuery } from "../data/query-spelling.ts";
 import type {

@@ -2,7 +2,13 @@
  * The requests of a pipeline. Each lists the collections that its pipeline reaches, so that checks of rights and the
  * audit log need not decode it. The database refuses a pipeline that reaches any other.
  */
-import { type DocumentValue, encodeDocument, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import {
+  type DocumentValue,
+  encodeDocument,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
 import { KvsError } from "@kvs/env";
 import { DOCUMENTS, FLAG } from "./answer-formats.ts";
 import type { FindQuery } from "../data/query-spelling.ts";

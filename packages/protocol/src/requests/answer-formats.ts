@@ -1,5 +1,5 @@
-import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import * as z from "zod/mini";
 import {
   type ClusterStatus,

@@ -6,7 +6,7 @@ import {
   type DocumentValue,
   decodeDocument,
   encodeDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { ErrorDetails } from "@kvs/env";
 import type { AnswerFormat } from "./answer-formats.ts";
 import type { FindQuery } from "../data/query-spelling.ts";

@@ -1,5 +1,5 @@
 /** The requests about the work and the indexes of the node that is asked: docs/operating/operations.md. */
-import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec";
+import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec/internal";
 import type {
   ConnectionList,
   OperationDescription,

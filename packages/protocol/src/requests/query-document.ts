@@ -14,8 +14,8 @@ import {
   memberOf,
   toExact,
   toPlain,
-} from "@kvs/codec";
-import { KvsError, type Soon, andThen, describeValue, isKvsError } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { KvsError, type Soon, andThen, describeValue, isKvsError } from "@kvs/env/internal";
 import { QUERY_BYTES_MAX, QUERY_DEPTH_MAX, QUERY_VALUES_MAX } from "../base/limits.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import {

@@ -12,7 +12,7 @@
  *
  * Format: docs/formats/queues.md.
  */
-import { type DocumentValue, utf8Length } from "@kvs/codec";
+import { type DocumentValue, utf8Length } from "@kvs/codec/internal";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
 import { TTL_MS_MAX } from "../base/limits.ts";
 import { protocolError } from "../base/protocol-error.ts";

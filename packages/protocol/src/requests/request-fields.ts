@@ -6,7 +6,7 @@ import {
   SHORT_DOCUMENT_BYTES,
   checkKey,
   decodeExact,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { batchTooLarge } from "../base/arguments.ts";
 import { Encoded } from "../data/encoded.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";

@@ -1,4 +1,4 @@
-import { COMPRESSED_BYTES_MIN, type CompressibleRange } from "@kvs/env";
+import { COMPRESSED_BYTES_MIN, type CompressibleRange } from "@kvs/env/internal";
 import { afterHeader, afterValue, countAt } from "../wire/frame-scan.ts";
 import { RequestCode, requestFormat } from "./requests.ts";
 

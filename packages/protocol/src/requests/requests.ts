@@ -8,7 +8,7 @@
  * 2. The executor that does the work gets a method of its name.
  * 3. The class in api/ gets the method that users call.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { ACCOUNT_ROWS, type AccountAnswers, type AccountRequest } from "./account-requests.ts";
 import { ACROSS_ROWS, type AcrossAnswers, type AcrossRequest } from "./across-requests.ts";
 import {

@@ -6,8 +6,8 @@ import {
   encodeDocument,
   isDocument,
   toPlain,
-} from "@kvs/codec";
-import { KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env/internal";
 import type { AnswerFormat } from "./answer-formats.ts";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { Encoded } from "../data/encoded.ts";

@@ -1,5 +1,5 @@
 /** The request of `collection.search` and `collection.complete`. The database checks its options, and builds pipelines from them. */
-import { Binary, concatBytes, encodeDocument } from "@kvs/codec";
+import { Binary, concatBytes, encodeDocument } from "@kvs/codec/internal";
 import type { CompleteOptions, SearchQuery } from "../data/search.ts";
 import type { Batches } from "../executors/executor.ts";
 import { DOCUMENTS } from "./answer-formats.ts";

@@ -2,7 +2,7 @@
  * The requests about a store and its files. A compaction may take longer than any request may, so it is answered like a
  * cursor: steps without an item while it works, then one item.
  */
-import { throwIfCanceled } from "@kvs/env";
+import { throwIfCanceled } from "@kvs/env/internal";
 import type { DatabaseStats } from "../data/database-stats.ts";
 import { CHUNKS, type ItemFormat, NOTHING, STATS } from "./answer-formats.ts";
 import type { Batches, Executor, RequestContext } from "../executors/executor.ts";

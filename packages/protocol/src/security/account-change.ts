@@ -1,5 +1,5 @@
 /** What a change of the accounts may hold. A client checks it for a good message, and a server because it must. */
-import { describeValue } from "@kvs/env";
+import { describeValue } from "@kvs/env/internal";
 import type { AccountAction, AccountChange, Grant, NewKey } from "./accounts.ts";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
 import { checkLimitChanges } from "./caller-limits.ts";

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import type { Random } from "@kvs/env";
 
 /** The parts of an API key, which is the text `kvs_ID_SECRET`. */

@@ -12,7 +12,7 @@
  *
  * The messages are texts, so that any protocol can carry them.
  */
-import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec";
+import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
 import type { Hashes, KvsError, Random } from "@kvs/env";
 import { protocolError } from "../base/protocol-error.ts";
 

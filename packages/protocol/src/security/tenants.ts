@@ -1,5 +1,5 @@
 /** Tenants as plain data: what is listed of them, and the changes that can be asked for. docs/operating/tenants.md explains them. */
-import { describeValue } from "@kvs/env";
+import { describeValue } from "@kvs/env/internal";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
 import { DEFAULT_DATABASE } from "../base/limits.ts";

@@ -1,5 +1,5 @@
-import { decodeUtf8 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { decodeUtf8 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { afterHeader, afterValue, checkFrame, countAt } from "./frame-scan.ts";
 import { protocolError } from "../base/protocol-error.ts";
 

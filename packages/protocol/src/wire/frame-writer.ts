@@ -7,8 +7,8 @@ import {
   encodeDocumentInto,
   encodeKeyInto,
   prependMember,
-} from "@kvs/codec";
-import { assert } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import type { FoundDocument } from "../data/encoded.ts";
 import { FRAME_BYTES_MAX, FRAME_MESSAGES_MAX } from "../base/limits.ts";
 import { packMessage } from "./message.ts";

@@ -1,5 +1,5 @@
 import type { DocumentObject } from "@kvs/codec";
-import { describeValue } from "@kvs/env";
+import { describeValue } from "@kvs/env/internal";
 import * as z from "zod/mini";
 import { MEMBERS_BYTES_MAX } from "../base/limits.ts";
 import { MessageSchema, countSchema, objectSchema } from "./message.ts";

@@ -1,5 +1,5 @@
 import { checkDocument } from "@kvs/codec";
-import { describeValue } from "@kvs/env";
+import { describeValue } from "@kvs/env/internal";
 import { Packr } from "msgpackr/pack";
 import * as z from "zod/mini";
 import { type ProtocolErrorCode, protocolError } from "../base/protocol-error.ts";

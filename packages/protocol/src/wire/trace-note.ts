@@ -5,7 +5,7 @@
  * The `traceparent` is no field of its request, because a request is written before its connection is chosen, and may
  * be sent again to a server of an earlier release.
  */
-import { LONG_FRAME_BYTES } from "@kvs/env";
+import { LONG_FRAME_BYTES } from "@kvs/env/internal";
 import type { FrameReader } from "./frame-reader.ts";
 import { afterHeader, countAt } from "./frame-scan.ts";
 import { FrameWriter } from "./frame-writer.ts";

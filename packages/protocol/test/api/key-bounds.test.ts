@@ -1,6 +1,6 @@
-import { type Key, compareBytes, compareKeys, encodeKey } from "@kvs/codec";
-import { pick } from "@kvs/env";
-import { forEachSeed } from "@kvs/sim";
+import { type Key, compareBytes, compareKeys, encodeKey } from "@kvs/codec/internal";
+import { pick } from "@kvs/env/internal";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { keyBounds } from "../../src/api/key-bounds.ts";

@@ -21,7 +21,7 @@ try {
       join(folder, name),
     ]);
   }
-  const compilerOptions = { paths: { "@kvs/*": ["./*/index.d.ts"] } };
+  const compilerOptions = { paths: { "@kvs/*": ["./*/index.d.ts", "./*.d.ts"] } };
   const config = {
     extends: "../typed-program/tsconfig.sources.json",
     compilerOptions,

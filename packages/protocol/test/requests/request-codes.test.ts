@@ -1,5 +1,6 @@
 import { expect, expectTypeOf, test } from "vitest";
-import { RequestCode, type RequestKind } from "../../src/index.ts";
+import { RequestCode } from "../../src/index.ts";
+import { type RequestKind } from "../../src/requests/request-kind.ts";
 
 test("the type of a code is its number, so that programs can tell messages apart by it", () => {
   const codes: [1, 10, 41, 61] = [

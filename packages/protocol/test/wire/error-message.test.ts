@@ -1,4 +1,4 @@
-import { AssertionFailure, KvsError } from "@kvs/env";
+import { AssertionFailure, KvsError } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { readError, toKvsError, writeError, writeGoodbye } from "../../src/wire/error-message.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";

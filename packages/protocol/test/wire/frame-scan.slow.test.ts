@@ -1,5 +1,5 @@
 import { createRandom, isKvsError } from "@kvs/env";
-import { forEachSeed } from "@kvs/sim";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";

@@ -1,5 +1,5 @@
 import { decodeDocument, decodeKey } from "@kvs/codec";
-import { forEachSeed } from "@kvs/sim";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";

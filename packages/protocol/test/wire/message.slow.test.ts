@@ -97,7 +97,7 @@ test("msgpackr and zod use neither clock nor chance, and compile no code", async
     const globals = ["Date", "Function", "fetch", "queueMicrotask", "setImmediate", "setTimeout"];
     for (const name of globals) watch(globalThis, name);
     for (const [owner, name] of [[Date, "now"], [Math, "random"], [performance, "now"]]) watch(owner, name);
-    const { helloDocument, readClusterStatus, readHello } = await import("${SOURCES}index.ts");
+    const { helloDocument, readClusterStatus, readHello } = await import("${SOURCES}internal.ts");
     const { packMessage } = await import("${SOURCES}wire/message.ts");
     const hello = { versions: [1], database: "app", client: "test".repeat(30) };
     const read = readHello(packMessage(helloDocument(hello)));

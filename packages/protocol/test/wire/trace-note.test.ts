@@ -1,4 +1,4 @@
-import { LONG_FRAME_BYTES } from "@kvs/env";
+import { LONG_FRAME_BYTES } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";

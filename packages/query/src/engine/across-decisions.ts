@@ -7,7 +7,7 @@
  *
  * Format: docs/formats/across.md.
  */
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import {
   type AcrossDecision,
@@ -25,8 +25,8 @@ import {
   preparedParts,
   protocolError,
   resolveParts,
-} from "@kvs/protocol";
-import { type Mutation, type Transaction, UNORDERED } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { type Mutation, type Transaction, UNORDERED } from "@kvs/txn/internal";
 import { BackgroundTask } from "../rows/background-task.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { SPACE_DECISIONS, keyOfRow, rowKey, rowRange } from "../rows/rows.ts";

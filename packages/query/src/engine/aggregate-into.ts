@@ -9,7 +9,7 @@
  * An atomic request takes the first way, and an `$out` that proves too large for it the second. A request that needs
  * atomicity only for each document takes the second or third, unless it reads its target and is short.
  */
-import { KvsError, isKvsError, eitherSignal, throwIfCanceled } from "@kvs/env";
+import { KvsError, isKvsError, eitherSignal, throwIfCanceled } from "@kvs/env/internal";
 import {
   type AggregateIntoRequest,
   Encoded,
@@ -17,7 +17,7 @@ import {
   type RequestContext,
   afterParts,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type CollectionService } from "./catalog/collection-service.ts";
 import { type DocumentRows } from "../execution/document-rows.ts";
 import { insertInto } from "../execution/collection-writes.ts";

@@ -6,7 +6,7 @@ import {
   MemoryBudget,
   TurnBudget,
   shortcutsOf,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type AcrossParty,
   type CompactionResult,
@@ -17,7 +17,7 @@ import {
   type HostedLockWait,
   type TransactionFigures,
   checkDatabaseName,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type CommitLog, type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
 import { AcrossDecisions } from "./across-decisions.ts";
 import { userCallSite } from "./call-site.ts";

@@ -6,7 +6,7 @@ import {
   type DataRequest,
   OpenBatches,
   REQUEST_FORMATS,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 export interface Held {
   leave(): void;

@@ -1,6 +1,6 @@
 import { type DocumentValue, type Key, compareBytes, decodeDocument, decodeKey } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
-import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Store } from "@kvs/txn";
+import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Store } from "@kvs/txn/internal";
 import { SPACE_LIST, decodeValueRow, keyOfRow, rowRange, spaceAt } from "../rows/rows.ts";
 import { listKey, readSpace } from "../indexes/space-list.ts";
 

@@ -12,8 +12,8 @@
  * The documents of leases: docs/formats/queues.md.
  */
 import { type DocumentObject, decodeDocument } from "@kvs/codec";
-import { quote } from "@kvs/env";
-import { type RequestContext, protocolError } from "@kvs/protocol";
+import { quote } from "@kvs/env/internal";
+import { type RequestContext, protocolError } from "@kvs/protocol/internal";
 import { type Transaction } from "@kvs/txn";
 import { type SpaceList } from "../indexes/space-list.ts";
 import { rowKeyOfId } from "../rows/document-id.ts";

@@ -1,4 +1,4 @@
-import { type Clock, type Random, assert } from "@kvs/env";
+import { type Clock, type Random, assert } from "@kvs/env/internal";
 import {
   type AnswerTo,
   type Answers,
@@ -20,7 +20,7 @@ import {
   protocolError,
   isLive,
   requireUnderRules,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Transactions } from "@kvs/txn";
 import { type AcrossDecisions } from "./across-decisions.ts";
 import { AggregateInto } from "./aggregate-into.ts";

@@ -13,7 +13,7 @@ import {
   type TransactionExecutor,
   keyBytes,
   notUnderRules,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
 import { type KeyRows } from "../execution/key-rows.ts";
 import { type AcrossDecisions } from "./across-decisions.ts";

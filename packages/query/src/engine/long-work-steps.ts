@@ -1,4 +1,4 @@
-import { type Clock, within } from "@kvs/env";
+import { type Clock, within } from "@kvs/env/internal";
 import { type Batch, type Batches } from "@kvs/protocol";
 
 /** So long a step waits for the end of the work: well below the timeout of a request. */

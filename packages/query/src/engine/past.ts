@@ -16,14 +16,14 @@ import {
   VERSIONS_PER_MS,
   badArgument,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import {
   type CommitLog,
   type ScanOptions,
   type Snapshot,
   type Timestamp,
   timestampToMs,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { KeyRows } from "../execution/key-rows.ts";
 import { SpaceList } from "../indexes/space-list.ts";
 import { readTimelines } from "../indexes/stored-timelines.ts";

@@ -4,7 +4,7 @@ import {
   checkDocumentSoon,
   decodeKey,
   encodeDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   type AnswerTo,
   type Answers,
@@ -25,7 +25,7 @@ import {
   keyBytes,
   liveInTransaction,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Snapshot } from "@kvs/txn";
 import { PipelineResults, aggregateResults } from "../execution/aggregate/aggregate.ts";
 import { searchResults } from "../execution/search/search.ts";

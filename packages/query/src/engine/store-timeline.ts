@@ -1,6 +1,6 @@
-import { decodeUtf8, encodeUtf8, isUtf8, toHex } from "@kvs/codec";
-import { type Environment, Mutex, readFullyAt } from "@kvs/env";
-import { replaceFile, timelinePath } from "@kvs/txn";
+import { decodeUtf8, encodeUtf8, isUtf8, toHex } from "@kvs/codec/internal";
+import { type Environment, Mutex, readFullyAt } from "@kvs/env/internal";
+import { replaceFile, timelinePath } from "@kvs/txn/internal";
 
 /**
  * Names a run of commits of which a store has lost none. A restore or promotion begins another timeline, and no two stores

@@ -9,8 +9,8 @@ import {
   checkDocumentSoon,
   encodeDocument,
   prependMember,
-} from "@kvs/codec";
-import { type Steps, finish } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps, finish } from "@kvs/env/internal";
 import { Encoded, type InsertRequest } from "@kvs/protocol";
 import type { DependentWrite, Mutation } from "@kvs/txn";
 import type { Catalog } from "../indexes/catalog.ts";

@@ -8,8 +8,8 @@
  * and `runWrite` begins the write again with a new lookup. A still later change outdates the catalog, so that the write is
  * evaluated again, or its transaction is in conflict.
  */
-import { type Soon, andThen, quote } from "@kvs/env";
-import { checkCollectionName } from "@kvs/protocol";
+import { type Soon, andThen, quote } from "@kvs/env/internal";
+import { checkCollectionName } from "@kvs/protocol/internal";
 import { newCatalogsOf } from "../indexes/catalog.ts";
 import { seriesError } from "../indexes/series/series-options.ts";
 import {

@@ -3,14 +3,14 @@
  * only if the name has the same space afterwards, and is otherwise repeated in the new space.
  */
 import { type DocumentValue } from "@kvs/codec";
-import { type Soon, andThen } from "@kvs/env";
+import { type Soon, andThen } from "@kvs/env/internal";
 import {
   type RequestContext,
   type RowWitness,
   type WitnessedRow,
   checkCollectionName,
   notUnderRules,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type RowTest, type VersionedValue } from "@kvs/txn";
 import { newCatalogsOf } from "../indexes/catalog.ts";
 import { limitedSpace } from "../language/sort/external-sorter.ts";

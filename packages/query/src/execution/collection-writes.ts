@@ -6,7 +6,7 @@
  *   series      PointInsertion (append-points.ts)           ModifyPoints (modify-points.ts)
  */
 import { type DocumentValue } from "@kvs/codec";
-import { type Soon, unreachable } from "@kvs/env";
+import { type Soon, unreachable } from "@kvs/env/internal";
 import {
   BATCH_OPERATIONS_MAX,
   Encoded,
@@ -14,7 +14,7 @@ import {
   type RequestContext,
   batchTooLarge,
   checkCollectionName,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Hold, NamedWrite } from "../indexes/named-writes.ts";
 import { PointInsertion } from "./append-points.ts";
 import type { ResolvedCollection, StoredCollection } from "./collection-resolver.ts";

@@ -1,5 +1,5 @@
-import { type DocumentValue, entriesIn } from "@kvs/codec";
-import { decodeRules } from "@kvs/protocol";
+import { type DocumentValue, entriesIn } from "@kvs/codec/internal";
+import { decodeRules } from "@kvs/protocol/internal";
 import type { CatalogEntry } from "../indexes/catalog.ts";
 import { memberAt } from "../language/document-path.ts";
 import { isArray } from "../language/filter/value-kind.ts";

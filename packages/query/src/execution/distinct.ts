@@ -9,8 +9,8 @@ import {
   decodeExactListedSoon,
   encodeDocument,
   isDocument,
-} from "@kvs/codec";
-import { type Steps, finish } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps, finish } from "@kvs/env/internal";
 import { collate } from "../language/collation/collation.ts";
 import { type DocumentPath, indexOfName, readMember } from "../language/document-path.ts";
 import { isArray, isObject } from "../language/filter/value-kind.ts";

@@ -6,8 +6,8 @@ import {
   decodeDocument,
   encodeDocument,
   toPlain,
-} from "@kvs/codec";
-import { type Soon, andThen, ignoreFailure } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Soon, andThen, ignoreFailure } from "@kvs/env/internal";
 import {
   Encoded,
   type FoundDocument,
@@ -20,8 +20,13 @@ import {
   type WitnessedRow,
   checkCollectionName,
   protocolError,
-} from "@kvs/protocol";
-import { type Evaluation, type VersionedValue, type WriteCall, timestampToMs } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import {
+  type Evaluation,
+  type VersionedValue,
+  type WriteCall,
+  timestampToMs,
+} from "@kvs/txn/internal";
 import { type Catalogs, describeIndexes } from "../indexes/catalog.ts";
 import { type Hold, collectionMoved } from "../indexes/named-writes.ts";
 import { type Listed, type SpaceList, listKey, readListed } from "../indexes/space-list.ts";

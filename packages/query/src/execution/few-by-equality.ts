@@ -3,7 +3,7 @@
  * Parsing, compiling and planning such a query take longer than its reads. So once the planner has found an index for an
  * equality on a path (equality-plans.ts), the next one goes straight to that index, which saves a third of its time.
  */
-import { throwIfCanceled } from "@kvs/env";
+import { throwIfCanceled } from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,

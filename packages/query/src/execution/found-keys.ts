@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
-import { BATCH_BYTES_MAX } from "@kvs/txn";
+import { BATCH_BYTES_MAX } from "@kvs/txn/internal";
 
 /** A chunk ends at so many bytes of documents. The length of the update is added for each, because a document may grow by it. */
 const CHUNK_BYTES: number = 1 << 20;

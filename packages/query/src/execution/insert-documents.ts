@@ -1,6 +1,6 @@
 /** Inserts documents into an ordinary collection, where each gets a row under its `_id`. collection-writes.ts is the caller. */
 import { type ByteWriter, type DocumentValue } from "@kvs/codec";
-import { type KvsError, type Soon, andThen, isKvsError } from "@kvs/env";
+import { type KvsError, type Soon, andThen, isKvsError } from "@kvs/env/internal";
 import { Encoded, type InsertRequest, type RequestContext } from "@kvs/protocol";
 import { type Evaluation, type Evaluator, type WriteCall } from "@kvs/txn";
 import { NewKeys, duplicateId, requireDistinct } from "../rows/document-id.ts";

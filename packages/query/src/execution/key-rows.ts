@@ -1,13 +1,18 @@
-import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec";
-import { type Soon, type Steps, finish } from "@kvs/env";
+import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec/internal";
+import { type Soon, type Steps, finish } from "@kvs/env/internal";
 import {
   type RawCondition,
   type RawEntry,
   type RawOperation,
   type RawPutOptions,
   protocolError,
-} from "@kvs/protocol";
-import { KEY_BYTES_MAX, type Mutation, type VersionedValue, type WriteCall } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import {
+  KEY_BYTES_MAX,
+  type Mutation,
+  type VersionedValue,
+  type WriteCall,
+} from "@kvs/txn/internal";
 import { type Expiry } from "../rows/expiry.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess, type WriteOrigin } from "../rows/row-access.ts";
 import {

@@ -6,7 +6,7 @@
  * insert fails, and the answer has to say which.
  */
 import { type DocumentValue } from "@kvs/codec";
-import { ignoreFailure } from "@kvs/env";
+import { ignoreFailure } from "@kvs/env/internal";
 import { type Modification, type ModifyAnswer } from "@kvs/protocol";
 import { type DraftedWrite, type Evaluator } from "@kvs/txn";
 import { rowKeyOfId } from "../rows/document-id.ts";

@@ -1,5 +1,5 @@
 /** Runs the lookups of rules, at the moment of one view. */
-import { type DocumentValue, MemberNames, encodeValueKey, toHex } from "@kvs/codec";
+import { type DocumentValue, MemberNames, encodeValueKey, toHex } from "@kvs/codec/internal";
 import type { DocumentPath, ValueQuestion } from "../language/document-path.ts";
 import { compileFilter } from "../language/filter/compile-filter.ts";
 import type { FilterNode, InTest } from "../language/filter/filter-node.ts";

@@ -1,5 +1,5 @@
 import { type DocumentValue } from "@kvs/codec";
-import { KvsError, type Soon, andThen, isKvsError } from "@kvs/env";
+import { KvsError, type Soon, andThen, isKvsError } from "@kvs/env/internal";
 import {
   BATCH_OPERATIONS_MAX,
   Encoded,
@@ -10,7 +10,7 @@ import {
   type RequestContext,
   encodeModifyAnswer,
   hasModified,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Evaluation, type Mutation } from "@kvs/txn";
 import { withMeta } from "../language/document-meta.ts";
 import { projectStored } from "../language/projection/project-in-turns.ts";

@@ -23,7 +23,7 @@ import {
   isKvsError,
   throwIfCanceled,
   unreachable,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   Encoded,
   type Modification,
@@ -33,7 +33,7 @@ import {
   afterParts,
   checkCollectionName,
   decodeModifyAnswer,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Requester, type WriteCall } from "@kvs/txn";
 import type { Hold, NamedWrite } from "../indexes/named-writes.ts";
 import { type StoreAccess } from "../rows/row-access.ts";

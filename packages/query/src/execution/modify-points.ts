@@ -13,8 +13,8 @@ import {
   MemberWalk,
   compareBytes,
   prependMember,
-} from "@kvs/codec";
-import { throwIfCanceled } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { throwIfCanceled } from "@kvs/env/internal";
 import type { ModifyAnswer } from "@kvs/protocol";
 import { Bucket, encodeBucket } from "@kvs/series";
 import {
@@ -23,7 +23,7 @@ import {
   type Evaluation,
   type KeyInterval,
   type Mutation,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { type ReadRows, nameOfKey, pendingRange } from "../indexes/packed/pending-rows.ts";
 import { PointPlacer, pointsOfBucket } from "../indexes/series/points.ts";
 import { seriesError } from "../indexes/series/series-options.ts";

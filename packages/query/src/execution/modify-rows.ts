@@ -1,13 +1,20 @@
 import { type DocumentValue } from "@kvs/codec";
-import { type Soon, type Steps, andThen, awaited, finish, throwIfCanceled } from "@kvs/env";
-import { type ModifyAnswer, protocolError } from "@kvs/protocol";
+import {
+  type Soon,
+  type Steps,
+  andThen,
+  awaited,
+  finish,
+  throwIfCanceled,
+} from "@kvs/env/internal";
+import { type ModifyAnswer, protocolError } from "@kvs/protocol/internal";
 import {
   BATCH_BYTES_MAX,
   type Evaluation,
   type Mutation,
   type VersionedValue,
   type WriteCall,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import {
   checkedIdKey,

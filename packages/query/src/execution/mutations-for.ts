@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type RowWitness } from "@kvs/protocol";
 import { type DependentWrite, type Evaluation, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../rows/change-log-rows.ts";

@@ -11,7 +11,7 @@
  * 3. A transaction is never evaluated again. It locks the state first, or its commit conflicts.
  * 4. Only inserts evict, and the newest document always stays, as in MongoDB.
  */
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import type { DependentWrite, Mutation, SecondaryWrites } from "@kvs/txn";
 import { rowKeyOfEntry } from "../indexes/index-rows.ts";
 import {

@@ -19,9 +19,9 @@ import {
   encodeBase64,
   encodeDocument,
   hasBytesAt,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import type { Collation } from "../language/collation/collation.ts";
 import { isArray } from "../language/filter/value-kind.ts";
 import type { SortKey } from "../language/sort/sort-key.ts";

@@ -9,8 +9,8 @@
  * 4. A first page that scans in insertion order keeps that order instead. Its seek is exact, and nothing is compared.
  */
 import { type Turns } from "@kvs/codec";
-import { type Soon, assert, isKvsError } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { type Soon, assert, isKvsError } from "@kvs/env/internal";
+import { protocolError } from "@kvs/protocol/internal";
 import { ID_INDEX } from "../indexes/index-definition.ts";
 import { type OrderIndex, orderEntry } from "../indexes/natural/order-index.ts";
 import { parsePath } from "../language/document-path.ts";

@@ -4,7 +4,7 @@ import {
   decodedSizeInTurns,
   encodeDocument,
   isShortDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type CancelSignal, type Clock } from "@kvs/env";
 import {
   type Answers,

@@ -6,7 +6,7 @@ import {
   decodeExactInto,
   decodeExactMembers,
   isShortDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   KvsError,
   ManyFields,
@@ -17,8 +17,8 @@ import {
   awaited,
   finish,
   throwIfCanceled,
-} from "@kvs/env";
-import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol/internal";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
 import { COLLATION_COST } from "../language/collation/collation.ts";
 import { parsePath } from "../language/document-path.ts";

@@ -14,7 +14,7 @@
  *    Hidden documents change neither the candidates nor the outcome.
  */
 import type { DocumentValue } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import { parsePath } from "../language/document-path.ts";
 import type { FilterNode, InTest } from "../language/filter/filter-node.ts";
 import { type Caller, type CompiledRules, bindingOf } from "../language/rules/compiled-rules.ts";

@@ -5,9 +5,9 @@ import {
   compareValues,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { quote } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
+import { protocolError } from "@kvs/protocol/internal";
 import type { CatalogEntry } from "../indexes/catalog.ts";
 import { type DocumentPath, type ValueQuestion, compilePath } from "../language/document-path.ts";
 import { compileFilter } from "../language/filter/compile-filter.ts";

@@ -1,7 +1,12 @@
 /** Reads the rules of collections and runs their lookups, all at the moment of one view. */
 import type { DocumentValue } from "@kvs/codec";
-import { quote } from "@kvs/env";
-import { type Claims, checkCollectionName, notUnderRules, protocolError } from "@kvs/protocol";
+import { quote } from "@kvs/env/internal";
+import {
+  type Claims,
+  checkCollectionName,
+  notUnderRules,
+  protocolError,
+} from "@kvs/protocol/internal";
 import type { CatalogEntry } from "../indexes/catalog.ts";
 import { listKey, readListed } from "../indexes/space-list.ts";
 import type { FilterNode } from "../language/filter/filter-node.ts";

@@ -1,5 +1,5 @@
-import { MemberNames, MemberWalk, type Turns, isEncodedObject } from "@kvs/codec";
-import { inTurns } from "@kvs/env";
+import { MemberNames, MemberWalk, type Turns, isEncodedObject } from "@kvs/codec/internal";
+import { inTurns } from "@kvs/env/internal";
 import { relatesInSlices } from "@kvs/geo";
 import { parsePath } from "../language/document-path.ts";
 import { type FilterNode, type GeoTest } from "../language/filter/filter-node.ts";

@@ -10,9 +10,9 @@ import {
   hasBytesAt,
   isEncodedObject,
   tokenEnd,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Shortcut } from "@kvs/env";
-import { Encoded, type FindQuery, decodeQuery, isDocumentId } from "@kvs/protocol";
+import { Encoded, type FindQuery, decodeQuery, isDocumentId } from "@kvs/protocol/internal";
 import { isPlainObject } from "../language/filter/value-kind.ts";
 
 /** Longer queries and texts are rare, and take the general way. */

@@ -10,7 +10,7 @@
  *    that the proof names. Data without timelines can only show that no number up to `after` was given later than that version.
  * 3. A node that has not reached the version may only be behind. It returns no documents until it can tell.
  */
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import type { Timestamp } from "@kvs/txn";
 import { cappedStateKey, decodeCappedState } from "../indexes/natural/capped-state.ts";
 import { type OrderIndex, orderKey } from "../indexes/natural/order-index.ts";

@@ -6,7 +6,7 @@
  * This holds only while the data keep their history. So a position says from which history it comes: see tail-proof.ts.
  */
 import { encodeDocument } from "@kvs/codec";
-import { CancelSource, quote } from "@kvs/env";
+import { CancelSource, quote } from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
@@ -19,7 +19,7 @@ import {
   TAIL_WAIT_MS,
   decodeQuerySoon,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { cappedStateKey, decodeCappedState } from "../indexes/natural/capped-state.ts";
 import { type OrderIndex, entriesAfter, numberOfEntry } from "../indexes/natural/order-index.ts";

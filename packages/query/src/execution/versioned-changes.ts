@@ -1,5 +1,11 @@
 /** Applies a collection's version floor (indexes/version-floors.ts) to the changes of one write. */
-import { type ByteSlabs, copyBytes, readVarint, varintLength, writeVarint } from "@kvs/codec";
+import {
+  type ByteSlabs,
+  copyBytes,
+  readVarint,
+  varintLength,
+  writeVarint,
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { documentStart } from "../rows/rows.ts";
 import type { DocumentChange } from "../rows/write-parts.ts";

@@ -9,8 +9,8 @@ import {
   isShortDocument,
   memberOf,
   prependMember,
-} from "@kvs/codec";
-import { type Shortcuts, andThen } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Shortcuts, andThen } from "@kvs/env/internal";
 import {
   CHANGE_LIMITS,
   Encoded,
@@ -21,7 +21,7 @@ import {
   QUERY_VALUES_MAX,
   decodeQuerySoon,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Variables } from "../language/expression/variables.ts";
 import { type FilterNode } from "../language/filter/filter-node.ts";
 import { isRegion } from "../language/filter/geo-test.ts";

@@ -4,7 +4,7 @@ import {
   decodeExact,
   encodeDocument,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type ErrorDetails, KvsError, ManyFields, type Soon, type Trace, sleep } from "@kvs/env";
 import {
   type CreateCollectionOptions,
@@ -15,8 +15,8 @@ import {
   type NumberedWrite,
   QUERY_LIMITS,
   type RequestContext,
-} from "@kvs/protocol";
-import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn/internal";
 import { type RowAccess, type RowView } from "../rows/row-access.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../rows/rows.ts";

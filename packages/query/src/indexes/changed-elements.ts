@@ -5,12 +5,12 @@ import {
   Shape,
   Token,
   type Turns,
+  isSameRange,
   readLength,
   rewriteCount,
   tokenEnd,
-} from "@kvs/codec";
-import { isSameRange } from "@kvs/codec/internal";
-import { type Steps } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 
 /** Two encoded values. */
 export interface Versions {

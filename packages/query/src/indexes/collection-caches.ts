@@ -1,5 +1,4 @@
-import type { CacheEntry, FairCache } from "@kvs/env";
-import type { CacheGroup } from "@kvs/env/internal";
+import type { CacheEntry, CacheGroup, FairCache } from "@kvs/env/internal";
 
 /** By the space of the collection. No inner map is empty. */
 type Entries = Map<number, Map<CacheEntry, FairCache>>;

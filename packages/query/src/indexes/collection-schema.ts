@@ -5,14 +5,14 @@ import {
   decodeExactListedInTurns,
   decodedSizeInTurns,
   isShortDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { KvsError, type Soon, type Trace, isKvsError } from "@kvs/env";
 import {
   type CreateCollectionOptions,
   type ValidatorOptions,
   decodeRules,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { parseCollation } from "../language/collation/collation.ts";
 import { describeIdOf, idOf } from "../rows/document-id.ts";
 import { type RowAccess } from "../rows/row-access.ts";

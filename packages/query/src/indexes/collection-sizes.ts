@@ -1,6 +1,6 @@
 /** How much a collection and its indexes store. Nothing keeps these figures up, so they cost writes nothing. */
 import { compareBytes } from "@kvs/codec";
-import { type CancelSignal, type Random, createRandom, throwIfCanceled } from "@kvs/env";
+import { type CancelSignal, type Random, createRandom, throwIfCanceled } from "@kvs/env/internal";
 import type { CollectionDescription, CollectionSizes } from "@kvs/protocol";
 import type { KeyInterval } from "@kvs/txn";
 import { type Catalogs, describeIndexes } from "./catalog.ts";

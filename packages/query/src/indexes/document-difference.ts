@@ -18,12 +18,12 @@ import {
   type Turns,
   isEncodedArray,
   isEncodedObject,
+  isSameRange,
   joinMembers,
   readLength,
   tokenEnd,
-} from "@kvs/codec";
-import { isSameRange } from "@kvs/codec/internal";
-import { type Steps } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import { type Versions, changedElements } from "./changed-elements.ts";
 import { DOCUMENT_ENTRIES_MAX } from "./index-keys.ts";
 import type { EntrySources, Index, PathTree } from "./index-kind.ts";

@@ -1,6 +1,12 @@
-import { ByteWriter, type MemberNames, type Turns, compareBytes, copyBytes } from "@kvs/codec";
+import {
+  ByteWriter,
+  type MemberNames,
+  type Turns,
+  compareBytes,
+  copyBytes,
+} from "@kvs/codec/internal";
 import { ManyFields, isKvsError } from "@kvs/env";
-import { KeySorter, type RowBytes, encodePuts } from "@kvs/txn";
+import { KeySorter, type RowBytes, encodePuts } from "@kvs/txn/internal";
 import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, storedDocument } from "../rows/rows.ts";
 import { flagKeys } from "./index-changes.ts";

@@ -1,5 +1,13 @@
 import { type AnyDocument, type MemberNames, compareBytes } from "@kvs/codec";
-import { KvsError, type Soon, type Steps, andThen, assert, awaited, finish } from "@kvs/env";
+import {
+  KvsError,
+  type Soon,
+  type Steps,
+  andThen,
+  assert,
+  awaited,
+  finish,
+} from "@kvs/env/internal";
 import { type SecondaryWrites, type Mutation } from "@kvs/txn";
 import { describeIdOf, keyDetails } from "../rows/document-id.ts";
 import { type RowAccess } from "../rows/row-access.ts";

@@ -1,10 +1,15 @@
-import { type DocumentObject, type DocumentValue, compareValues, utf8Length } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  compareValues,
+  utf8Length,
+} from "@kvs/codec/internal";
 import {
   INDEX_SYNTAX,
   type IndexDefinition,
   type IndexOrder,
   type IndexState,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { parseCollation } from "../language/collation/collation.ts";
 import { type DocumentPath, parsePath } from "../language/document-path.ts";
 import { compileFilter } from "../language/filter/compile-filter.ts";

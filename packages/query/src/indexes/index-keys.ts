@@ -8,7 +8,7 @@ import {
   SHORT_LIVED_SLAB_BYTES,
   isDocument,
   memberOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { RowBytes } from "@kvs/txn";
 import { showValue } from "../language/show-value.ts";
 import { SPACE_BYTES, documentStart } from "../rows/rows.ts";

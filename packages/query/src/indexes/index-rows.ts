@@ -7,7 +7,7 @@ import {
   encodeValueKey,
   readVarint,
   writeValueKey,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type RowBytes } from "@kvs/txn";
 import { collate } from "../language/collation/collation.ts";
 import { SPACE_BYTES, rowKey, rowKeyOfTail } from "../rows/rows.ts";

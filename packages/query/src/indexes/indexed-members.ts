@@ -7,7 +7,7 @@ import {
   compareBytes,
   decodeExactInto,
   decodeExactMembers,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { idOf } from "../rows/document-id.ts";
 import { type StoredDocument, headOf } from "../language/sort/sorted-runs.ts";

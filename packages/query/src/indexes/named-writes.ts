@@ -10,8 +10,8 @@
  *    because a transaction could hold those for seconds.
  * 3. The writes then begin in the order of their calls, each when the one before has asked for its locks.
  */
-import { type KvsError, isKvsError, quote } from "@kvs/env";
-import { type RequestContext, protocolError } from "@kvs/protocol";
+import { type KvsError, isKvsError, quote } from "@kvs/env/internal";
+import { type RequestContext, protocolError } from "@kvs/protocol/internal";
 import type { RowStore } from "../rows/row-store.ts";
 
 /** Tries of a write whose collection is renamed or dropped under it. Each further one needs another such change. */

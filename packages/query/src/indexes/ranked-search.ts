@@ -16,8 +16,8 @@
  */
 import type { Collation } from "../language/collation/collation.ts";
 import type { AnyDocument, DocumentValue, Turns } from "@kvs/codec";
-import { type Soon, quote } from "@kvs/env";
-import { vectorPartNames } from "@kvs/protocol";
+import { type Soon, quote } from "@kvs/env/internal";
+import { vectorPartNames } from "@kvs/protocol/internal";
 import type { RowFilter } from "@kvs/txn";
 import type { DocumentMeta } from "../language/document-meta.ts";
 import type { FilterNode } from "../language/filter/filter-node.ts";

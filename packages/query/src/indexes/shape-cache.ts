@@ -6,8 +6,8 @@
  *    and reads of the past get the shape of the version that they see.
  * 2. A shape in use counts as decoded memory of its query, because the cache may evict it meanwhile.
  */
-import { crc32, decodeExactListedInTurns, decodedSizeInTurns } from "@kvs/codec";
-import { type CacheEntry, FairCache, inTurns } from "@kvs/env";
+import { crc32, decodeExactListedInTurns, decodedSizeInTurns } from "@kvs/codec/internal";
+import { type CacheEntry, FairCache, inTurns } from "@kvs/env/internal";
 import { type Figure, type Shape, readShapeInSlices } from "@kvs/geo";
 import { type Decoding } from "../language/stored-members.ts";
 import { haveSameBytes } from "./indexed-members.ts";

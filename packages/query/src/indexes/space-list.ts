@@ -8,10 +8,10 @@ import {
   encodeKey,
   keyPrefixRange,
   readValueKey,
-} from "@kvs/codec";
-import { KvsError, type Soon, andThen, quote } from "@kvs/env";
-import { type CollectionDescription, protocolError } from "@kvs/protocol";
-import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
+} from "@kvs/codec/internal";
+import { KvsError, type Soon, andThen, quote } from "@kvs/env/internal";
+import { type CollectionDescription, protocolError } from "@kvs/protocol/internal";
+import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn/internal";
 import { Catalogs } from "./catalog.ts";
 import { NamedWrites, collectionMoved } from "./named-writes.ts";
 import { showValue } from "../language/show-value.ts";

@@ -17,8 +17,8 @@
  * Format: docs/formats/database.md.
  */
 import { decodeDocument, encodeDocument } from "@kvs/codec";
-import { type Soon, andThen, assert, isKvsError } from "@kvs/env";
-import { type Mutation, UNORDERED, type VersionedValue } from "@kvs/txn";
+import { type Soon, andThen, assert, isKvsError } from "@kvs/env/internal";
+import { type Mutation, UNORDERED, type VersionedValue } from "@kvs/txn/internal";
 import type { RowStore } from "../rows/row-store.ts";
 import { SPACE_BYTES, SPACE_VERSIONS, rowKey, writeSpace } from "../rows/rows.ts";
 import type { Listed } from "./space-list.ts";

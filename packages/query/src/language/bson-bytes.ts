@@ -7,7 +7,7 @@ import {
   isEncodedArray,
   isEncodedObject,
   utf8Length,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { StoredDocument } from "./sort/sorted-runs.ts";
 
 /** An empty object or array; a member besides its name and value. */

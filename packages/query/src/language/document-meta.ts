@@ -6,7 +6,7 @@
  * add a value, such as a distance, give it a member of `DocumentMeta` and a row of `META_READERS`; `$meta` then knows its name.
  */
 import { Double, type DocumentValue } from "@kvs/codec";
-import { givenMembers } from "@kvs/protocol";
+import { givenMembers } from "@kvs/protocol/internal";
 import { queryError } from "./query-error.ts";
 
 /** Several documents may share one. Its members are values of documents, because a sort may write them to a file. */

@@ -5,7 +5,7 @@ import {
   chunksOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { ElementStack, PAUSE_WORK } from "./element-stack.ts";
 import { isArray, isObject } from "./filter/value-kind.ts";
 import { queryError } from "./query-error.ts";

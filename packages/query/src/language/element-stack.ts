@@ -1,4 +1,4 @@
-import { type DocumentValue, chunksOf } from "@kvs/codec";
+import { type DocumentValue, chunksOf } from "@kvs/codec/internal";
 
 /** Work between two looks at the clock. Work is the bytes that are visited times the cost of each. */
 export const PAUSE_WORK: number = 64 << 10;

@@ -7,7 +7,7 @@ import {
   entriesOf,
   isDate,
   isDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Collation, collate } from "./collation/collation.ts";
 import { isNumber, toDouble } from "./expression/arithmetic.ts";
 

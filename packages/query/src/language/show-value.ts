@@ -1,4 +1,4 @@
-import { type DocumentValue, bsonTypeOf, entriesOf, isDate, isDocument } from "@kvs/codec";
+import { type DocumentValue, bsonTypeOf, entriesOf, isDate, isDocument } from "@kvs/codec/internal";
 
 /** A message shows so many characters of a value, and so many members of each list or object. */
 const SHOWN_CHARACTERS = 200;

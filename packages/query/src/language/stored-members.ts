@@ -10,7 +10,7 @@ import {
   decodeExactMembersInTurns,
   decodedSizeInTurns,
   isShortDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { type DecodingMemory } from "./decoding-memory.ts";
 import { type StoredDocument, exactInTurns, headOf } from "./sort/sorted-runs.ts";

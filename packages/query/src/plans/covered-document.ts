@@ -1,4 +1,4 @@
-import { type DocumentValue, encodeDocument, readValueKey } from "@kvs/codec";
+import { type DocumentValue, encodeDocument, readValueKey } from "@kvs/codec/internal";
 import { SPACE_BYTES } from "../rows/rows.ts";
 import { type IndexEntry, isCovering } from "../indexes/index-rows.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";

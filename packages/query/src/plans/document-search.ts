@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { ManyFields, type Soon, andThen, isKvsError } from "@kvs/env";
+import { ManyFields, type Soon, andThen, isKvsError } from "@kvs/env/internal";
 import { type IndexAdvice, type ObservedQuery, type PlanDescription } from "@kvs/protocol";
 import {
   type AccessPath,

@@ -1,5 +1,5 @@
 /** Finds the comparisons of a field with a constant in `$expr`, from which the planner draws bounds. */
-import { type DocumentValue, entriesIn } from "@kvs/codec";
+import { type DocumentValue, entriesIn } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { type Collation } from "../language/collation/collation.ts";
 import {

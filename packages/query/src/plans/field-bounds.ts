@@ -1,4 +1,4 @@
-import { type DocumentValue, compareValues } from "@kvs/codec";
+import { type DocumentValue, compareValues } from "@kvs/codec/internal";
 import { type Collation } from "../language/collation/collation.ts";
 import { type FilterNode, type ValueTest } from "../language/filter/filter-node.ts";
 import { type FieldComparison, comparisonOf } from "./expression-bounds.ts";

@@ -1,4 +1,4 @@
-import { entriesOf, isDocument } from "@kvs/codec";
+import { entriesOf, isDocument } from "@kvs/codec/internal";
 import { type NumberValue, isNumber, toDouble } from "../language/expression/arithmetic.ts";
 import { queryError } from "../language/query-error.ts";
 import { showValue } from "../language/show-value.ts";

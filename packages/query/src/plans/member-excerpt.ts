@@ -1,5 +1,11 @@
-import { ByteWriter, type MemberNames, encodeDocument, rewriteCount, tokenEnd } from "@kvs/codec";
-import { ValueSkipper } from "@kvs/codec/internal";
+import {
+  ByteWriter,
+  type MemberNames,
+  ValueSkipper,
+  encodeDocument,
+  rewriteCount,
+  tokenEnd,
+} from "@kvs/codec/internal";
 import { type ScanRange } from "@kvs/txn";
 import { contentAt, countAt } from "../language/stored/encoded-values.ts";
 import { documentStart } from "../rows/rows.ts";

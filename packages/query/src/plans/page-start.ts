@@ -1,5 +1,5 @@
 /** Where a plan in the order of the sort begins to read, so that a page costs the same at any depth. */
-import { EMPTY_ARRAY_KEY, KEY_MAX_BYTES, encodeValueKey } from "@kvs/codec";
+import { EMPTY_ARRAY_KEY, KEY_MAX_BYTES, encodeValueKey } from "@kvs/codec/internal";
 import { FIELDS_BYTES_MAX, ID_BYTES_MAX } from "../indexes/index-rows.ts";
 import type { SortKey } from "../language/sort/sort-key.ts";
 import { type IndexPlan, type PageStart, rowKeyOf } from "./index-plan.ts";

@@ -1,4 +1,4 @@
-import { MemberNames, compareBytes, hasBytesAt } from "@kvs/codec";
+import { MemberNames, compareBytes, hasBytesAt } from "@kvs/codec/internal";
 import { ManyFields } from "@kvs/env";
 import type { Bucket } from "@kvs/series";
 import { type Entry, type ScanRange } from "@kvs/txn";

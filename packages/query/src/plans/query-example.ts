@@ -5,7 +5,7 @@ import {
   RegularExpression,
   encodeDocument,
 } from "@kvs/codec";
-import { isKvsError, unreachable } from "@kvs/env";
+import { isKvsError, unreachable } from "@kvs/env/internal";
 import { type FilterNode, type RegexTest, type ValueTest } from "../language/filter/filter-node.ts";
 import { operatorOfGeo } from "../language/filter/geo-test.ts";
 import { type QueryPlan } from "./query-plan.ts";

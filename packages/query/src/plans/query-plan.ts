@@ -1,4 +1,4 @@
-import { type DocumentValue, MemberNames, isDocument } from "@kvs/codec";
+import { type DocumentValue, MemberNames, isDocument } from "@kvs/codec/internal";
 import {
   FIND_QUERY,
   type FindQuery,
@@ -6,7 +6,7 @@ import {
   notUnderRules,
   plainLimit,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Collation, parseCollation } from "../language/collation/collation.ts";
 import { parsePath } from "../language/document-path.ts";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";

@@ -4,7 +4,7 @@
  * Accounts that may read no documents see this text. It is made from the parsed filter, because only the parser knows which
  * objects are conditions and which are values, whose names must stay hidden too.
  */
-import { type DocumentValue, entriesIn } from "@kvs/codec";
+import { type DocumentValue, entriesIn } from "@kvs/codec/internal";
 import { type FilterNode, type ValueTest } from "../language/filter/filter-node.ts";
 import { operatorOfGeo } from "../language/filter/geo-test.ts";
 import { isOfElement } from "./query-example.ts";

@@ -1,4 +1,4 @@
-import { compareBytes, valueKeyEnd } from "@kvs/codec";
+import { compareBytes, valueKeyEnd } from "@kvs/codec/internal";
 import { type Entry, type EntryBatch, type KeyInterval, type ScanRange } from "@kvs/txn";
 import { FIELDS_BYTES_MAX } from "../indexes/index-rows.ts";
 import { type RowView } from "../rows/row-access.ts";

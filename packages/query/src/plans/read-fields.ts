@@ -7,7 +7,7 @@
  * 3. Every query reads `_id`, whose type the key does not tell, and a document's place in the insertion order.
  * 4. A query reads the members of its indexes. They decide the order of ties, and what a hinted index leaves out.
  */
-import { MemberWalk, compareBytes } from "@kvs/codec";
+import { MemberWalk, compareBytes } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import type { Index } from "../indexes/index-kind.ts";
 import { splitPath } from "../language/document-path.ts";

@@ -1,4 +1,4 @@
-import { ListedObject, decodeExactInto, decodeExactMembers, entriesOf } from "@kvs/codec";
+import { ListedObject, decodeExactInto, decodeExactMembers, entriesOf } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { type RowFilter, type RowTest } from "@kvs/txn";
 import { type DocumentQuestion } from "../language/document-path.ts";

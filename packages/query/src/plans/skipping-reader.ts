@@ -1,4 +1,4 @@
-import { hasBytesAt } from "@kvs/codec";
+import { hasBytesAt } from "@kvs/codec/internal";
 import { type Entry, type KeyInterval } from "@kvs/txn";
 import { type RowView } from "../rows/row-access.ts";
 import { isCovering, orderedPrefixOf } from "../indexes/index-rows.ts";

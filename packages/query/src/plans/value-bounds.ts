@@ -5,7 +5,7 @@ import {
   bsonTypeOf,
   encodeValueKey,
   typeKeyRange,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Collation, collate } from "../language/collation/collation.ts";
 import {
   type ComparisonTest,

@@ -8,8 +8,8 @@
  * 1. A mark is written in the batch that makes its answer's row. A session that replaces its answer keeps its mark.
  * 2. A mark is removed some minutes after that row, under the row's lock, so a session that returns meanwhile keeps it too.
  */
-import { ByteWriter, encodeUtf8 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { ByteWriter, encodeUtf8 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { type KeyInterval, type Mutation } from "@kvs/txn";
 import { BackgroundTask } from "./background-task.ts";
 import { type RowStore } from "./row-store.ts";

@@ -1,4 +1,4 @@
-import { type Clock, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Clock, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 
 /** The pause after a step has failed. */
 const RETRY_MS = 1000;

@@ -9,13 +9,13 @@
  *
  * An offset counts the bytes that were logged before. The version of a head is that of its commit.
  */
-import { ByteReader, ByteWriter, decodeDocument, encodeUtf8 } from "@kvs/codec";
+import { ByteReader, ByteWriter, decodeDocument, encodeUtf8 } from "@kvs/codec/internal";
 import {
   type ChangeRetention,
   checkedRetention,
   clusterTimeOfVersion,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Entry, type Mutation, type ScanRange, type Timestamp } from "@kvs/txn";
 import { type RowView } from "./row-access.ts";
 import { SPACE_BYTES, SPACE_CHANGES, rowKey, spaceOfRow } from "./rows.ts";

@@ -13,9 +13,9 @@ import {
   entriesOf,
   isDocument,
   writeValueKey,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type ErrorDetails } from "@kvs/env";
-import { QUERY_LIMITS, protocolError } from "@kvs/protocol";
+import { QUERY_LIMITS, protocolError } from "@kvs/protocol/internal";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { SPACE_BYTES, rowKey, rowKeyOfTail, writeSpace } from "./rows.ts";

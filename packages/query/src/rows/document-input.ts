@@ -28,8 +28,8 @@ import {
   tryEncodeWithout,
   tryWriteFlatWithout,
   writeWithoutMember,
-} from "@kvs/codec";
-import { type Soon, assert } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Soon, assert } from "@kvs/env/internal";
 import {
   type InsertRequest,
   type UuidSource,
@@ -37,7 +37,7 @@ import {
   givenId,
   isDocumentId,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type DocumentRow, encodeDocumentRow, writeDocumentHead } from "./rows.ts";
 

@@ -1,5 +1,5 @@
-import { type Timer, scheduleUpkeep } from "@kvs/env";
-import { type Mutation, UNORDERED, type VersionedValue } from "@kvs/txn";
+import { type Timer, scheduleUpkeep } from "@kvs/env/internal";
+import { type Mutation, UNORDERED, type VersionedValue } from "@kvs/txn/internal";
 import { BackgroundTask } from "./background-task.ts";
 import { type RowStore } from "./row-store.ts";
 import { SPACE_EXPIRY, decodeValueRow, expiryKey, readExpiryKey, rowRange } from "./rows.ts";

@@ -14,9 +14,16 @@
  * 5. A request that is killed leaves its queue, or is rolled back, unless its commit has begun.
  * 6. An optimistic request takes nothing for itself. It is repeated after random pauses, and fails if it keeps losing.
  */
-import { KvsError, Mutex, isKvsError, sleep, throwIfCanceled, withoutCode } from "@kvs/env";
-import { type RequestContext, protocolError } from "@kvs/protocol";
-import { type Transaction, UNORDERED } from "@kvs/txn";
+import {
+  KvsError,
+  Mutex,
+  isKvsError,
+  sleep,
+  throwIfCanceled,
+  withoutCode,
+} from "@kvs/env/internal";
+import { type RequestContext, protocolError } from "@kvs/protocol/internal";
+import { type Transaction, UNORDERED } from "@kvs/txn/internal";
 import { type RowAccess, type WriteScope } from "./row-access.ts";
 import type { RowStore } from "./row-store.ts";
 import { rowRange } from "./rows.ts";

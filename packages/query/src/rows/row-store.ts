@@ -1,5 +1,4 @@
-import { ByteSlabs } from "@kvs/codec";
-import { FORMAT_25 } from "@kvs/codec/internal";
+import { ByteSlabs, FORMAT_25 } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Clock,
@@ -16,7 +15,7 @@ import {
   type ValueSource,
   isKvsError,
   noTrace,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol";
 import {
   type ChangeStage,
@@ -34,7 +33,7 @@ import {
   UNORDERED,
   type VersionedValue,
   type WriteCall,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { ImplicitTransactions } from "./implicit-transactions.ts";

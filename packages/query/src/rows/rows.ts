@@ -7,9 +7,9 @@ import {
   readVarint,
   varintLength,
   writeVarint,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { KvsError } from "@kvs/env";
-import { KEY_BYTES_MAX, onePut } from "@kvs/txn";
+import { KEY_BYTES_MAX, onePut } from "@kvs/txn/internal";
 import { type QueryErrorCode } from "../language/query-error.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 

@@ -12,15 +12,15 @@
  * 4. Errors are given again only to a write of the same collection: its rights decide how much of them is shown.
  * 5. An owner that may not write stores nothing. Its rights keep a late copy from taking effect.
  */
-import { ByteReader, ByteWriter, UUID, concatBytes, decodeExactAt } from "@kvs/codec";
-import { KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { ByteReader, ByteWriter, UUID, concatBytes, decodeExactAt } from "@kvs/codec/internal";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   type ModifyAnswer,
   type RequestContext,
   type RetryableWrite,
   encodeModifyAnswer,
   hasModified,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import {
   type Evaluator,
   type Evaluation,
@@ -29,7 +29,7 @@ import {
   UNORDERED,
   type VersionedValue,
   timestampToMs,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { type AnswerOwners } from "./answer-owners.ts";
 import { BackgroundTask } from "./background-task.ts";
 import { type RowAccess } from "./row-access.ts";

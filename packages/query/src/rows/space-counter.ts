@@ -7,7 +7,7 @@
  * 2. A secret never changes. An older release wrote the counter without one; see token-seals.ts.
  */
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
-import { KEY_BYTES, type Random } from "@kvs/env";
+import { KEY_BYTES, type Random } from "@kvs/env/internal";
 import type { Mutation, VersionedValue } from "@kvs/txn";
 import type { RowAccess } from "./row-access.ts";
 import { SPACE_LIST, rowKey } from "./rows.ts";

@@ -1,6 +1,12 @@
-import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec";
-import { type NumberedWrite, protocolError } from "@kvs/protocol";
-import { type Entry, type Mutation, type Timestamp, UNORDERED, timestampToMs } from "@kvs/txn";
+import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec/internal";
+import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
+import {
+  type Entry,
+  type Mutation,
+  type Timestamp,
+  UNORDERED,
+  timestampToMs,
+} from "@kvs/txn/internal";
 import { AnswerOwners, answerKeyOf } from "./answer-owners.ts";
 import { BackgroundTask } from "./background-task.ts";
 import { type RowView } from "./row-access.ts";

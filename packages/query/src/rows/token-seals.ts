@@ -9,8 +9,7 @@
  * 3. A store of an older release has no secret, and its tokens are plain, because older nodes must read them. The engine that
  *    writes adds the secret once the store has format 25, and asks for that format when a query first needs a token.
  */
-import { compareBytes, concatBytes, encodeDocument } from "@kvs/codec";
-import { FORMAT_25 } from "@kvs/codec/internal";
+import { FORMAT_25, compareBytes, concatBytes, encodeDocument } from "@kvs/codec/internal";
 import {
   type Cipher,
   type Environment,
@@ -19,8 +18,8 @@ import {
   TAG_BYTES,
   assert,
   within,
-} from "@kvs/env";
-import { type Mutation, type Store, UNORDERED } from "@kvs/txn";
+} from "@kvs/env/internal";
+import { type Mutation, type Store, UNORDERED } from "@kvs/txn/internal";
 import { BackgroundTask } from "./background-task.ts";
 import type { RowStore } from "./row-store.ts";
 import { COUNTER_ROW, decodeCounter, drawSecret, putCounter } from "./space-counter.ts";

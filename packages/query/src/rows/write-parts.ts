@@ -9,8 +9,8 @@
  * Committing the items that fit would save work, but an older leader would take the session's row for the whole part and lose
  * the rest. Parts are serializable because at `read-committed` two racing upserts would both insert.
  */
-import { KvsError, isKvsError, throwIfCanceled } from "@kvs/env";
-import { type RequestContext, cutsAfter } from "@kvs/protocol";
+import { KvsError, isKvsError, throwIfCanceled } from "@kvs/env/internal";
+import { type RequestContext, cutsAfter } from "@kvs/protocol/internal";
 import type { Mutation } from "@kvs/txn";
 import type { RowAccess } from "./row-access.ts";
 

@@ -1,5 +1,9 @@
 import { CancelSource, sleep } from "@kvs/env";
-import { type AggregateIntoRequest, type RequestContext, aggregateRequest } from "@kvs/protocol";
+import {
+  type AggregateIntoRequest,
+  type RequestContext,
+  aggregateRequest,
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { FIRST_SPACE, rowRange, spaceOfRow } from "../../src/rows/rows.ts";
 import { type LocalDatabase } from "../../src/index.ts";

@@ -1,8 +1,9 @@
 import { KvsError, sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { DatabaseEngine, engineDependenciesOf } from "../../src/index.ts";
+import { DatabaseEngine } from "../../src/index.ts";
+import { engineDependenciesOf } from "../../src/engine/open/open-database.ts";
 import { SMALL, newStorage } from "../fixture.ts";
 
 test("what transactions ask for after their engine was closed gets the reason, even if the store is closed", async () => {

@@ -1,7 +1,7 @@
 /** Each time that the manual names, with the default settings: what it promises lasts until then, and ends then. */
 import { isKvsError, sleep } from "@kvs/env";
 import { type ChangeFeed, type Database } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { SMALL, newStorage } from "../fixture.ts";

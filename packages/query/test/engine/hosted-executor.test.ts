@@ -1,4 +1,4 @@
-import { type Freshness, type HostedDatabase, hostedExecutor } from "@kvs/protocol";
+import { type Freshness, type HostedDatabase, hostedExecutor } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { newStorage, withDatabase } from "../fixture.ts";
 

@@ -1,5 +1,5 @@
 import { sleep } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { SMALL, newStorage } from "../fixture.ts";

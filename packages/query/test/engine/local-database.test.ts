@@ -1,5 +1,5 @@
 import { type Clock, createRandom, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { CopiedChunks } from "../../src/engine/local-database.ts";
 

@@ -1,6 +1,6 @@
 import { encodeDocument } from "@kvs/codec";
 import { TurnBudget, isKvsError, sleep } from "@kvs/env";
-import { hostedExecutor } from "@kvs/protocol";
+import { hostedExecutor } from "@kvs/protocol/internal";
 import { expect, test, vi } from "vitest";
 import { codeIs, collect, newStorage, withDatabase } from "../fixture.ts";
 

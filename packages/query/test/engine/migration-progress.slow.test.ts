@@ -1,6 +1,6 @@
 /** What `migrate` repeats, where it stops, and what it records, in virtual time. */
 import { Double } from "@kvs/codec";
-import { AssertionFailure, CancelSource, KvsError } from "@kvs/env";
+import { AssertionFailure, CancelSource, KvsError } from "@kvs/env/internal";
 import {
   type Database,
   type DatabaseDefinition,

@@ -1,8 +1,8 @@
 import { sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
-import { timestampToMs } from "@kvs/txn";
+import { InstantWorld } from "@kvs/sim/internal";
+import { timestampToMs } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
-import { openEngine } from "../../src/index.ts";
+import { openEngine } from "../../src/engine/open/open-database.ts";
 import { SMALL, newStorage } from "../fixture.ts";
 
 test("a version between a fork and the first commit of its timeline is refused, and a date there is read", () =>

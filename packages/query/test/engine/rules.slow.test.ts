@@ -7,7 +7,7 @@ import {
   type HostedDatabase,
   type RuledDatabase,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { openEngine } from "../../src/engine/open/open-database.ts";
 import { openDatabase } from "../../src/index.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { encodeDocument } from "@kvs/codec";
 import { type Clock } from "@kvs/env";
-import { Encoded, hostedExecutor } from "@kvs/protocol";
+import { Encoded, hostedExecutor } from "@kvs/protocol/internal";
 import { openDatabase } from "../../src/index.ts";
 import { SMALL, codeIs, newStorage, withDatabase } from "../fixture.ts";
 

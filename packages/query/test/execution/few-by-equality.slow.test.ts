@@ -5,8 +5,8 @@ import {
   type FindQuery,
   type HostedDatabase,
   hostedExecutor,
-} from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { Planner } from "../../src/plans/planner.ts";

@@ -1,6 +1,11 @@
 import { inspect } from "node:util";
-import { type DocumentObject, compareValues, decodeBase64, encodeBase64 } from "@kvs/codec";
-import { createRandom, isKvsError, pick } from "@kvs/env";
+import {
+  type DocumentObject,
+  compareValues,
+  decodeBase64,
+  encodeBase64,
+} from "@kvs/codec/internal";
+import { createRandom, isKvsError, pick } from "@kvs/env/internal";
 import type { Collection, FindQuery, HostedDatabase, IndexOptions } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";

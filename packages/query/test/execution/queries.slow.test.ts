@@ -1,5 +1,5 @@
 import { type DocumentObject, encodeDocument, encodeKey } from "@kvs/codec";
-import { TurnBudget, createRandom, noTestHooks, shortcutsOf } from "@kvs/env";
+import { TurnBudget, createRandom, noTestHooks, shortcutsOf } from "@kvs/env/internal";
 import {
   type AnswerTo,
   type Cursor,
@@ -7,8 +7,8 @@ import {
   type Executor,
   ExecutorCollection,
   type FindQuery,
-} from "@kvs/protocol";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { CollectionView, type DocumentSource } from "../../src/plans/collection-view.ts";
 import { QUERIES } from "../../src/execution/queries.ts";

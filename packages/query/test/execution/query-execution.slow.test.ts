@@ -6,7 +6,7 @@ import {
   type HostedDatabase,
   objectOf,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { RE2JS } from "re2js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { openDatabase } from "../../src/index.ts";

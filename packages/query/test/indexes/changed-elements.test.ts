@@ -1,5 +1,5 @@
 import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
-import { finish } from "@kvs/env";
+import { finish } from "@kvs/env/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";

@@ -1,9 +1,9 @@
 import { type Clock, FairCache, IndexCaches, sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../src/engine/database-engine.ts";
 import { type LocalDatabase } from "../../src/engine/local-database.ts";
-import { openEngine } from "../../src/index.ts";
+import { openEngine } from "../../src/engine/open/open-database.ts";
 import { newStorage } from "../fixture.ts";
 import { type Things } from "./fixture.ts";
 import { defined, search } from "./search/fixture.ts";

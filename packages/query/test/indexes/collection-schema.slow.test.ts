@@ -1,6 +1,6 @@
 import { type Environment, type Trace, createRandom } from "@kvs/env";
-import { REPORTED_VIOLATIONS_MAX } from "@kvs/protocol";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { REPORTED_VIOLATIONS_MAX } from "@kvs/protocol/internal";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { PART_DOCUMENTS } from "../../src/engine/catalog/schema-requests.ts";

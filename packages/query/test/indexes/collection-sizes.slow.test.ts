@@ -1,9 +1,9 @@
 import { createRandom } from "@kvs/env";
 import type { CollectionSizes } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type LocalDatabase } from "../../src/engine/local-database.ts";
-import { openEngine } from "../../src/index.ts";
+import { openEngine } from "../../src/engine/open/open-database.ts";
 import { newStorage } from "../fixture.ts";
 
 /** History keeps deleted documents and old versions in their pages. */

@@ -7,8 +7,8 @@ import {
   encodeValueKey,
   isDocument,
   toHex,
-} from "@kvs/codec";
-import { noTestHooks, shortcutsOf } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { noTestHooks, shortcutsOf } from "@kvs/env/internal";
 import { type IndexDefinition } from "@kvs/protocol";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";

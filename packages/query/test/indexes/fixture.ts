@@ -1,7 +1,7 @@
-import { decodeExactInto } from "@kvs/codec";
+import { decodeExactInto } from "@kvs/codec/internal";
 import { type Environment, createRandom } from "@kvs/env";
 import { type Collection, type HostedDatabase } from "@kvs/protocol";
-import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { type Store } from "@kvs/txn";
 import { expect } from "vitest";
 import {
@@ -12,7 +12,8 @@ import {
   rowRange,
   storedDocument,
 } from "../../src/rows/rows.ts";
-import { type DatabaseEngine, openEngine } from "../../src/index.ts";
+import { type DatabaseEngine } from "../../src/index.ts";
+import { openEngine } from "../../src/engine/open/open-database.ts";
 import { Catalog } from "../../src/indexes/catalog.ts";
 import { IndexKeys } from "../../src/indexes/index-keys.ts";
 import { FIRST_ENTRY, multikeyFlag, cutKeyFlag } from "../../src/indexes/index-rows.ts";

@@ -1,5 +1,5 @@
 import { ByteSlabs, encodeDocument, encodeKey } from "@kvs/codec";
-import { noTestHooks, shortcutsOf } from "@kvs/env";
+import { noTestHooks, shortcutsOf } from "@kvs/env/internal";
 import { describe, expect, test, vi } from "vitest";
 import { type RowAccess } from "../../src/rows/row-access.ts";
 import { FIRST_SPACE, encodeDocumentRow, rowKey } from "../../src/rows/rows.ts";

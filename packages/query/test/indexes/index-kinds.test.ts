@@ -1,4 +1,4 @@
-import { INDEX_SYNTAX } from "@kvs/protocol";
+import { INDEX_SYNTAX } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { checkDefinition } from "../../src/indexes/index-definition.ts";
 import { INDEX_KINDS } from "../../src/indexes/index-kinds.ts";

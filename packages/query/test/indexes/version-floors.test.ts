@@ -6,8 +6,8 @@ import {
   type Database,
   aggregateRequest,
   hostedExecutor,
-} from "@kvs/protocol";
-import { UNORDERED } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { UNORDERED } from "@kvs/txn/internal";
 import { catalogKey } from "../../src/indexes/catalog.ts";
 import { versionRowRemovals } from "../../src/indexes/version-floors.ts";
 import { rowKeyOfId } from "../../src/rows/document-id.ts";

@@ -1,5 +1,5 @@
 import { type Environment, MemoryBudget } from "@kvs/env";
-import { hostedExecutor } from "@kvs/protocol";
+import { hostedExecutor } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { DecodingMemory } from "../../src/language/decoding-memory.ts";
 import { openDatabase } from "../../src/index.ts";

@@ -1,6 +1,6 @@
 import { type DocumentObject } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { parsePath, valuesAt } from "../../src/index.ts";
+import { parsePath, valuesAt } from "../../src/language/document-path.ts";
 
 function values(document: unknown, path: string, leaf?: "whole"): readonly unknown[] {
   return valuesAt(document as DocumentObject, parsePath(path), leaf);

@@ -1,4 +1,10 @@
-import { Decimal128, type DocumentValue, Double, ObjectId, compareValues } from "@kvs/codec";
+import {
+  Decimal128,
+  type DocumentValue,
+  Double,
+  ObjectId,
+  compareValues,
+} from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { keyOf } from "../../src/language/map-key.ts";
 

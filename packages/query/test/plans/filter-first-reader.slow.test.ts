@@ -6,8 +6,8 @@ import {
   type HostedDatabase,
   type Page,
   hostedExecutor,
-} from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { describe, expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { newStorage } from "../fixture.ts";

@@ -6,7 +6,7 @@ import {
   MinKey,
   ObjectId,
 } from "@kvs/codec";
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type FindQuery, type IndexOptions, type IndexOrder } from "@kvs/protocol";
 
 const IGNORING_CASE = { locale: "en", strength: 2 };

@@ -4,8 +4,8 @@ import {
   type FindQuery,
   type HostedDatabase,
   hostedExecutor,
-} from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { exampleOf } from "../../src/plans/query-example.ts";

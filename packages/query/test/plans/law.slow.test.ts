@@ -5,8 +5,8 @@ import {
   encodeDocument,
   encodeValueKey,
   toExact,
-} from "@kvs/codec";
-import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";

@@ -1,7 +1,7 @@
 import { type DocumentObject } from "@kvs/codec";
 import { type Environment, MemoryBudget, type TraceFields } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../src/index.ts";
 import { summaryOf } from "../../src/plans/describe-plan.ts";

@@ -10,8 +10,13 @@ import {
   SHORT_DOCUMENT_BYTES,
   decodeDocument,
   encodeDocument,
-} from "@kvs/codec";
-import { type Collection, type FindQuery, decodeQuery, queryDocument } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import {
+  type Collection,
+  type FindQuery,
+  decodeQuery,
+  queryDocument,
+} from "@kvs/protocol/internal";
 import { describe, expect, test } from "vitest";
 import { firstMatchingIndex } from "../../src/language/filter/matching-index.ts";
 import { parseFilter } from "../../src/index.ts";

@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
+import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { type Collection, type Database } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";

@@ -1,6 +1,6 @@
 /** An overloaded server wastes the work that a scan does before it asks for a slot, so each kind of scan must ask early. */
 import { type DocumentObject } from "@kvs/codec";
-import { type Collection, type RequestContext, hostedExecutor } from "@kvs/protocol";
+import { type Collection, type RequestContext, hostedExecutor } from "@kvs/protocol/internal";
 import { expect, test, vi } from "vitest";
 import { newStorage, withDatabase } from "../fixture.ts";
 

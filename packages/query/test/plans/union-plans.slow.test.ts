@@ -1,11 +1,11 @@
 import { type DocumentObject } from "@kvs/codec";
-import { MemoryBudget, type Random, createRandom, pick } from "@kvs/env";
+import { MemoryBudget, type Random, createRandom, pick } from "@kvs/env/internal";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type DatabaseEngine } from "../../src/engine/database-engine.ts";
-import { openEngine } from "../../src/index.ts";
+import { openEngine } from "../../src/engine/open/open-database.ts";
 import { summaryOf } from "../../src/plans/describe-plan.ts";
 import { Planner } from "../../src/plans/planner.ts";
 import { Reader } from "../engine/live/reader.ts";

@@ -1,9 +1,10 @@
 import { type Clock, type Environment, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
-import { Store, simpleCommitLog } from "@kvs/txn";
-import { InstantWorld } from "@kvs/sim";
+import { Store, simpleCommitLog } from "@kvs/txn/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
-import { DatabaseEngine, type OpenedStore, openEngine } from "../../src/index.ts";
+import { DatabaseEngine } from "../../src/index.ts";
+import { type OpenedStore, openEngine } from "../../src/engine/open/open-database.ts";
 import { SPACE_EXPIRY, SPACE_LIST, rowRange } from "../../src/rows/rows.ts";
 import { SMALL, collect, newStorage, withDatabase } from "../fixture.ts";
 import { withThings } from "../indexes/fixture.ts";

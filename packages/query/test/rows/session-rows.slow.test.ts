@@ -1,4 +1,4 @@
-import { Double, SHORT_DOCUMENT_BYTES, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import { Double, SHORT_DOCUMENT_BYTES, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
 import { sleep } from "@kvs/env";
 import {
   type DatabaseExecutor,

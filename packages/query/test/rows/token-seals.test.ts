@@ -1,7 +1,7 @@
 import { FORMAT_25 } from "@kvs/codec/internal";
 import { type Environment, sleep } from "@kvs/env";
-import { type Database, protocolError } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { type Database, protocolError } from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { DatabaseEngine, type EngineDependencies } from "../../src/engine/database-engine.ts";

@@ -13,7 +13,7 @@
  * shows the frame's bytes.
  */
 import { type ByteReader, type ByteWriter } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { countOf, type EntryBatch, type EntryKind, type Payloads } from "../core/entry.ts";
 import { frameMalformed } from "./message-error.ts";

@@ -5,7 +5,7 @@
  *   fields  = group from to term (varints), then those of the kind, then a newer program's
  */
 import { ByteReader, type ByteWriter } from "@kvs/codec";
-import { assert, isKvsError } from "@kvs/env";
+import { assert, isKvsError } from "@kvs/env/internal";
 
 import { bytesOf } from "../core/entry.ts";
 import { type Message } from "../core/message.ts";

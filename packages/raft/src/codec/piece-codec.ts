@@ -7,7 +7,7 @@
  * its version in place of 0x81. A connection carries the pieces of one message at a time, in order.
  */
 import { ByteReader, ByteWriter, crc32 } from "@kvs/codec";
-import { FRAME_MAX_BYTES } from "@kvs/env";
+import { FRAME_MAX_BYTES } from "@kvs/env/internal";
 
 import { type Message } from "../core/message.ts";
 import { type DecodedFrame } from "./frame-codec.ts";

@@ -1,4 +1,4 @@
-import { AssertionFailure, type Clock, sleep } from "@kvs/env";
+import { AssertionFailure, type Clock, sleep } from "@kvs/env/internal";
 
 /** @throws {AssertionFailure} with the promise that is broken. */
 export function check(condition: boolean, promise: string): void {

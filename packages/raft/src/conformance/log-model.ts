@@ -1,4 +1,4 @@
-import { assert, pick, type Random } from "@kvs/env";
+import { assert, pick, type Random } from "@kvs/env/internal";
 
 import { encodeConfiguration, toConfiguration } from "../core/configuration.ts";
 import { type EntryBatch, type EntryKind, lastIndexOf, packPayloads } from "../core/entry.ts";

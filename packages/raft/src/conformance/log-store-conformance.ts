@@ -1,7 +1,7 @@
 /**
  * What every log store must do, as a list of checks for any test runner.
  */
-import { AssertionFailure, type Random, createRandom } from "@kvs/env";
+import { AssertionFailure, type Random, createRandom } from "@kvs/env/internal";
 
 import { type ConfigurationInput } from "../core/configuration.ts";
 import { bytesOf, countOf, type EntryBatch, packPayloads } from "../core/entry.ts";

@@ -15,7 +15,7 @@
  *
  * Sources: Ongaro & Ousterhout (2014), §5.3, §5.4.2; pipelining: Ongaro's dissertation §10.2.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import {
   type Configuration,

@@ -13,8 +13,13 @@
  * Source: Ongaro & Ousterhout (2014), §6; Ongaro, "Consensus: Bridging Theory and Practice" (2014),
  * chapter 4.
  */
-import { assert } from "@kvs/env";
-import { requireArray, requireInteger, requireObject, requireOneOf } from "@kvs/env/internal";
+import {
+  assert,
+  requireArray,
+  requireInteger,
+  requireObject,
+  requireOneOf,
+} from "@kvs/env/internal";
 
 import { type EntryBatch, lastIndexOf, payloadAt } from "./entry.ts";
 import { isId, type LogIndex, type NodeId } from "./ids.ts";

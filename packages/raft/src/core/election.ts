@@ -18,7 +18,7 @@
  * Sources: Ongaro & Ousterhout (2014), §5.1, §5.2, §5.4.1, figure 4; Ongaro's dissertation, §3.10 (transfer), §4.2.3
  * (a heard leader is protected), §6.2 (check of the quorum), §9.6 (pre-vote).
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { appendTermStart } from "./append.ts";
 import { isVoter, isWitness } from "./configuration.ts";

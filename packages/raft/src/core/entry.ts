@@ -1,5 +1,4 @@
-import { assert } from "@kvs/env";
-import { requireBytes, requireInteger } from "@kvs/env/internal";
+import { assert, requireBytes, requireInteger } from "@kvs/env/internal";
 
 import { type LogIndex, type Term } from "./ids.ts";
 

@@ -7,7 +7,7 @@
  *
  * Source: Ongaro & Ousterhout (2014), §5.2.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { commitTo, noteStable } from "./append.ts";
 import { leadershipOf, type Progress } from "./leadership.ts";

@@ -2,7 +2,7 @@
  * What a node knows only while it leads: of its term, and of each peer. Made when it wins an election, dropped when
  * it steps down.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { isVoter, isWitness, membersOf } from "./configuration.ts";
 import { type LogIndex, type NodeId } from "./ids.ts";

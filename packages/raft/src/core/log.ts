@@ -13,7 +13,7 @@
  *    while a write was under way.
  * 4. A damaged entry has an identity, but is never read or acknowledged.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import type { Configuration } from "./configuration.ts";
 import { bytesOf, type EntryBatch, lastIndexOf, limitBatch, sliceBatch } from "./entry.ts";

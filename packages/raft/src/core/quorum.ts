@@ -6,7 +6,7 @@
  *
  * Source: Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014), §6.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { type LogIndex, type NodeId } from "./ids.ts";
 

@@ -5,7 +5,7 @@
  *                                    ▲                   │
  *                                    └── persisted, applied, … ◀── the driver
  */
-import { assert, isKvsError } from "@kvs/env";
+import { assert, isKvsError } from "@kvs/env/internal";
 
 import {
   appendOwn,

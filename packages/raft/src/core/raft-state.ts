@@ -7,7 +7,7 @@
  * 3. `leading` is there if and only if `role` is "leader".
  * 4. `role` is not "follower" only if this node is a voter with data, and nothing of it is lost.
  */
-import { ManyFields, assert, type Random } from "@kvs/env";
+import { ManyFields, assert, type Random } from "@kvs/env/internal";
 
 import { Membership } from "./configuration.ts";
 import { type EntryBatch } from "./entry.ts";

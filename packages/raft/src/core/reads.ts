@@ -12,7 +12,7 @@
  *
  * Sources: Ongaro's dissertation, §6.4, §6.4.1.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { serveReader } from "./append.ts";
 import { askVoters } from "./heartbeat.ts";

@@ -16,7 +16,7 @@
  * 4. A witness holds no state: it is sent members and position, and no data. It is sent no further than what all
  *    voters with data hold, so that it never drops what others may need.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { isWitness } from "./configuration.ts";
 import { type LogIndex, NOBODY, type NodeId } from "./ids.ts";

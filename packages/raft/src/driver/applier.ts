@@ -2,7 +2,7 @@
  * Duty 5: gives committed entries to the state machine, in order, in slices after which everybody else
  * gets a turn; and runs what must not overlap with it, one thing after the other.
  */
-import { assert, Mutex } from "@kvs/env";
+import { assert, Mutex } from "@kvs/env/internal";
 
 import { decodeConfiguration, shareIfSame } from "../core/configuration.ts";
 import { countOf, type EntryBatch, lastIndexOf, payloadAt, sliceBatch } from "../core/entry.ts";

@@ -16,15 +16,17 @@
  */
 import { ByteReader, ByteWriter, crc32 } from "@kvs/codec";
 import {
-  assert,
   type Environment,
   type File,
+  assert,
   isKvsError,
   parentOf,
   readFullyAt,
+  requireBytes,
+  requireOneOf,
+  requirePath,
   writeFullyAt,
-} from "@kvs/env";
-import { requireBytes, requireOneOf, requirePath } from "@kvs/env/internal";
+} from "@kvs/env/internal";
 
 import { decodeConfiguration, encodeConfiguration } from "../core/configuration.ts";
 import { type LogPoint } from "../core/log.ts";

@@ -2,8 +2,7 @@
  * Duty 10: cuts the log where the state no longer needs it, after a snapshot was made if there must be one,
  * and gives the space back. A witness has no state: it keeps what voters with data may lack.
  */
-import { isKvsError } from "@kvs/env";
-import { badArgument } from "@kvs/env/internal";
+import { badArgument, isKvsError } from "@kvs/env/internal";
 
 import { type EntryBatch, lastIndexOf, weightOf } from "../core/entry.ts";
 import { type LogIndex } from "../core/ids.ts";

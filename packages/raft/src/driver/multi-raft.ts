@@ -7,14 +7,14 @@
  * was sent meanwhile was not read, and the silence says nothing about leaders.
  */
 import {
-  ManyFields,
-  createRandom,
   type Environment,
+  ManyFields,
   type Random,
   type Timer,
   TurnBudget,
-} from "@kvs/env";
-import { badArgument } from "@kvs/env/internal";
+  badArgument,
+  createRandom,
+} from "@kvs/env/internal";
 
 import { weightOf } from "../core/entry.ts";
 import { type GroupId, type NodeId, type Term } from "../core/ids.ts";

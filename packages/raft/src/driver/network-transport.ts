@@ -22,18 +22,18 @@
  *    an election timeout, under each new leader again. Earlier programs do not join pieces, and get one frame.
  * 8. Entries are compressed only for a peer whose own hello has said that it restores them.
  */
-import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import {
-  type KvsError,
   type ClientTls,
   type Connection,
   type Environment,
-  isKvsError,
+  type KvsError,
   type Listener,
+  RELEASE,
   type ServerTls,
   type Timer,
-} from "@kvs/env";
-import { RELEASE } from "@kvs/env/internal";
+  isKvsError,
+} from "@kvs/env/internal";
 
 import { decodeFrame } from "../codec/frame-codec.ts";
 import { isPiece, PieceJoiner } from "../codec/piece-codec.ts";

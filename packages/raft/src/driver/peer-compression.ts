@@ -7,7 +7,7 @@ import {
   type Environment,
   type KvsError,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 
 import { decodeFrame } from "../codec/frame-codec.ts";
 import { isPiece } from "../codec/piece-codec.ts";

@@ -16,8 +16,17 @@
  * A failure of the disk or of the state machine, or a broken invariant, stops the node for good (`failure`): it
  * promises nothing any more. The others elect another leader.
  */
-import { assert, AssertionFailure, isKvsError, sleep, type Span, yieldTurn } from "@kvs/env";
-import { aBoolean, requireArray, requireInteger } from "@kvs/env/internal";
+import {
+  AssertionFailure,
+  type Span,
+  aBoolean,
+  assert,
+  isKvsError,
+  requireArray,
+  requireInteger,
+  sleep,
+  yieldTurn,
+} from "@kvs/env/internal";
 
 import { type Configuration, type MembershipOperation, membersOf } from "../core/configuration.ts";
 import { type EntryBatch, lastIndexOf } from "../core/entry.ts";

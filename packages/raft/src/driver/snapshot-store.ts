@@ -1,5 +1,5 @@
 import { crc32 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { type LogPoint } from "../core/log.ts";
 

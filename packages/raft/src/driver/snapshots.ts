@@ -15,8 +15,15 @@
  * broken connection would start a new copy, and each peer would need its own. Both sides therefore need free space as large as
  * the state, and a receiver that restarts begins again.
  */
-import { assert, isKvsError, Mutex, sleep } from "@kvs/env";
-import { badArgument, isBytes, requireBytes } from "@kvs/env/internal";
+import {
+  Mutex,
+  assert,
+  badArgument,
+  isBytes,
+  isKvsError,
+  requireBytes,
+  sleep,
+} from "@kvs/env/internal";
 
 import { type LogIndex } from "../core/ids.ts";
 import { type LogPoint } from "../core/log.ts";

@@ -1,4 +1,4 @@
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import { anIterable, requireBytes } from "@kvs/env/internal";
 
 import { type EntryBatch } from "../core/entry.ts";

@@ -2,8 +2,7 @@
  * Who waits for an answer of one replica: for what was proposed, for reads, for a change of members, for another
  * leader. Most replicas of a process are idle; there is no such object while nobody waits.
  */
-import { KvsError, type Span, assert, isKvsError } from "@kvs/env";
-import { badArgument, isBytes } from "@kvs/env/internal";
+import { KvsError, type Span, assert, badArgument, isBytes, isKvsError } from "@kvs/env/internal";
 
 import { isJoint, type MembershipOperation } from "../core/configuration.ts";
 import { type EntryBatch, lastIndexOf, packPayloads, type Payloads } from "../core/entry.ts";

@@ -4,7 +4,13 @@
  * They are HTTP requests to the port of the Raft transport, because a node that joins or was removed has no place in that
  * transport. Each can be repeated safely.
  */
-import { type Environment, isKvsError, KvsError, type Outcome, withoutCode } from "@kvs/env";
+import {
+  type Environment,
+  isKvsError,
+  KvsError,
+  type Outcome,
+  withoutCode,
+} from "@kvs/env/internal";
 
 import { type NodeId } from "../core/ids.ts";
 import { describeNetworkError } from "../driver/peer-link.ts";

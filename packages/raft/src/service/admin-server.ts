@@ -1,6 +1,13 @@
 /** Executes the requests of `AdminClient`. */
-import { type HttpRequest, type HttpResponse, isKvsError, KvsError } from "@kvs/env";
-import { requireInteger, requireObject, requireOneOf } from "@kvs/env/internal";
+import {
+  type HttpRequest,
+  type HttpResponse,
+  KvsError,
+  isKvsError,
+  requireInteger,
+  requireObject,
+  requireOneOf,
+} from "@kvs/env/internal";
 
 import { type MembershipOperation, membersOf } from "../core/configuration.ts";
 import { bestSuccessor } from "../core/election.ts";

@@ -6,7 +6,7 @@
  * campaigns for the first term only after every other founder has said that it has seen no term.
  * It votes at any time, because each candidate has made this check itself.
  */
-import { type CancelSignal, type Clock, sleep, throwIfCanceled } from "@kvs/env";
+import { type CancelSignal, type Clock, sleep, throwIfCanceled } from "@kvs/env/internal";
 
 import { type RaftNode } from "../driver/raft-node.ts";
 import { type AdminClient } from "./admin-client.ts";

@@ -4,8 +4,8 @@
  * A node that has never seen a term has promised nothing, so its options decide, and a mistake in them can still be
  * corrected. From its first term on, the folder decides.
  */
-import { ByteReader, digestOf, encodeUtf8 } from "@kvs/codec";
-import { type Environment, KvsError, randomId } from "@kvs/env";
+import { ByteReader, digestOf, encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, KvsError, randomId } from "@kvs/env/internal";
 
 import { type NodeId } from "../core/ids.ts";
 import { invalidOptions } from "../core/raft-error.ts";

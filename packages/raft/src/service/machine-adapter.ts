@@ -6,8 +6,7 @@
  * 2. No command is applied while a snapshot reads the live state.
  * 3. A read never sees a command or a restore half done, nor the state that a failure has left.
  */
-import { type Clock, isKvsError, Mutex, TurnBudget } from "@kvs/env";
-import { requireBytes } from "@kvs/env/internal";
+import { type Clock, Mutex, TurnBudget, isKvsError, requireBytes } from "@kvs/env/internal";
 
 import { type EntryBatch, lastIndexOf, payloadAt } from "../core/entry.ts";
 import { type LogPoint } from "../core/log.ts";

@@ -3,8 +3,7 @@
  *
  * The member table has the addresses too, but a node must reach a majority before it can apply the log that holds them.
  */
-import { type Environment, Mutex } from "@kvs/env";
-import { readFile, replaceFile } from "@kvs/env/internal";
+import { type Environment, Mutex, readFile, replaceFile } from "@kvs/env/internal";
 
 import { type NodeId } from "../core/ids.ts";
 import { decodeRecord, encodeRecord } from "./values.ts";

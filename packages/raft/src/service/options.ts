@@ -1,12 +1,14 @@
 /** The options of a service and of its calls, and their checks. */
-import { decodeUtf8 } from "@kvs/codec";
-import { type CancelSignal, closestName, throwIfCanceled } from "@kvs/env";
+import { decodeUtf8 } from "@kvs/codec/internal";
 import {
+  type CancelSignal,
   badArgument,
+  closestName,
   isBytes,
   requireFunction,
   requireInteger,
   requireObject,
+  throwIfCanceled,
 } from "@kvs/env/internal";
 
 import { MEMBERS_MAX } from "../core/configuration.ts";

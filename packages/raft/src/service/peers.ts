@@ -5,7 +5,7 @@
  * group has agreed on. A peer's own greeting wins over both, because a node that has moved must be reachable before it can
  * commit its new address.
  */
-import { type Environment, ignoreFailure } from "@kvs/env";
+import { type Environment, ignoreFailure } from "@kvs/env/internal";
 
 import { MEMBERS_MAX } from "../core/configuration.ts";
 import { type NodeId } from "../core/ids.ts";

@@ -1,5 +1,4 @@
-import { type Environment, randomId } from "@kvs/env";
-import { requirePath } from "@kvs/env/internal";
+import { type Environment, randomId, requirePath } from "@kvs/env/internal";
 
 import { type LoadedLog, type LogPoint } from "../core/log.ts";
 import { invalidOptions } from "../core/raft-error.ts";

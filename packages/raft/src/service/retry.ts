@@ -8,7 +8,7 @@ import {
   orCanceled,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 
 import { type CallLimits } from "./options.ts";
 

@@ -10,13 +10,15 @@
 import {
   CancelSource,
   type Environment,
-  isKvsError,
   type KvsError,
+  isKvsError,
   randomId,
+  requireFunction,
+  requireInteger,
+  requireOneOf,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
-import { requireFunction, requireInteger, requireOneOf } from "@kvs/env/internal";
+} from "@kvs/env/internal";
 
 import { isVoter, membersOf } from "../core/configuration.ts";
 import { NOBODY, type NodeId } from "../core/ids.ts";

@@ -9,8 +9,7 @@
  * reading at the value's end, can share a group with this one.
  */
 import { type ByteReader, type ByteWriter } from "@kvs/codec";
-import { KvsError } from "@kvs/env";
-import { isBytes } from "@kvs/env/internal";
+import { KvsError, isBytes } from "@kvs/env/internal";
 
 const Note = {
   nullPrototype: 0,

@@ -10,7 +10,7 @@
  * A large container is written as a part for each of its children, so that encoding and decoding it can pause. The notes
  * of shapes.ts number the objects of a whole value or item, across its frames.
  */
-import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec";
+import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec/internal";
 import { type TurnBudget } from "@kvs/env";
 
 import { logDamaged } from "../wal/log-error.ts";

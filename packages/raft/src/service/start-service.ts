@@ -1,5 +1,4 @@
-import { type Connection, type Environment, type Listener } from "@kvs/env";
-import { requirePath } from "@kvs/env/internal";
+import { type Connection, type Environment, type Listener, requirePath } from "@kvs/env/internal";
 
 import { HELLO_MAX_BYTES } from "../driver/network-transport.ts";
 import { ReplicaFolder } from "../driver/replica-folder.ts";

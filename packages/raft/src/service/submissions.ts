@@ -13,8 +13,14 @@
  * 3. Results do not travel: every node applies every command, and this node passes on its own results.
  */
 import { ByteWriter } from "@kvs/codec";
-import { type Clock, isKvsError, KvsError, type Timer, withoutCode } from "@kvs/env";
-import { badArgument } from "@kvs/env/internal";
+import {
+  type Clock,
+  KvsError,
+  type Timer,
+  badArgument,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env/internal";
 
 import { type NodeId } from "../core/ids.ts";
 import { batchTooLarge } from "../core/raft-error.ts";

@@ -7,7 +7,7 @@
  * The document codec does not fit, because it returns a Map as an object and a small bigint as a number. A state machine
  * would then behave differently after a restore. `v8.serialize` writes bytes that older versions of Node.js may not read.
  */
-import { ByteReader, ByteWriter, crc32, setMember, toDate } from "@kvs/codec";
+import { ByteReader, ByteWriter, crc32, setMember, toDate } from "@kvs/codec/internal";
 import { badArgument, isBytes } from "@kvs/env/internal";
 
 import { logDamaged } from "../wal/log-error.ts";

@@ -1,5 +1,5 @@
 /** Values as strings, to compare them and to show their difference. */
-import { isDate } from "@kvs/codec";
+import { isDate } from "@kvs/codec/internal";
 import { isBytes } from "@kvs/env/internal";
 
 import { containerKindOf, contentOf } from "../service/values.ts";

@@ -6,7 +6,7 @@
  * 2. Two snapshots of one state may differ. Without `inspect`, only a difference that a correct
  *    machine would not show is reported.
  */
-import { unreachable } from "@kvs/env";
+import { unreachable } from "@kvs/env/internal";
 
 import { decodeValue, encodeValue } from "../service/values.ts";
 import { describeContent, describeValue, excerptOf } from "./describe-value.ts";

@@ -1,6 +1,19 @@
 /** Runs a service on a simulated cluster under faults, and records the calls to its machines. */
-import { assert, type Environment, ignoreFailure, isKvsError, pick, sleep } from "@kvs/env";
-import { type FaultPlan, NO_FAULTS, type SimHost, Simulation, startNemesis } from "@kvs/sim";
+import {
+  assert,
+  type Environment,
+  ignoreFailure,
+  isKvsError,
+  pick,
+  sleep,
+} from "@kvs/env/internal";
+import {
+  type FaultPlan,
+  NO_FAULTS,
+  type SimHost,
+  Simulation,
+  startNemesis,
+} from "@kvs/sim/internal";
 
 import { type ServiceMachine } from "../service/service-machine.ts";
 import { startService } from "../service/start-service.ts";

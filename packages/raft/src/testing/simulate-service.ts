@@ -8,8 +8,7 @@
  * The user's code runs outside of the simulation. It may therefore await real I/O, and a seed gives
  * the same calls even if the machine is not deterministic.
  */
-import { createRandom } from "@kvs/env";
-import { badArgument, requireFunction, requireInteger } from "@kvs/env/internal";
+import { badArgument, createRandom, requireFunction, requireInteger } from "@kvs/env/internal";
 
 import { requireKnown } from "../service/options.ts";
 import { messageOf } from "../service/service-error.ts";

@@ -9,7 +9,7 @@
  *
  * Memory: about 100 bytes for each record of entries behind the base.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { decodeConfiguration } from "../core/configuration.ts";
 import { type EntryKind, payloadAt, type Payloads } from "../core/entry.ts";

@@ -10,7 +10,7 @@
  *   dropped     the group is no longer here
  */
 import { ByteReader, type ByteWriter } from "@kvs/codec";
-import { assert, isKvsError } from "@kvs/env";
+import { assert, isKvsError } from "@kvs/env/internal";
 
 import { decodePayloads, encodePayloads, encodePayloadsHead } from "../codec/entries-codec.ts";
 import { decodeConfiguration, encodeConfiguration } from "../core/configuration.ts";

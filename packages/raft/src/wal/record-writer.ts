@@ -5,7 +5,7 @@
  * Neighbours of one term and kind share a record, up to a length that is read back at once.
  */
 import { ByteWriter } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Wal } from "@kvs/wal";
 
 import {

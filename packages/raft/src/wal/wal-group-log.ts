@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 import { bytesOf, type EntryBatch, limitBatch, type Payloads, sliceBatch } from "../core/entry.ts";
 import { type GroupId, type LogIndex } from "../core/ids.ts";

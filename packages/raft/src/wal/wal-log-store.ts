@@ -9,8 +9,10 @@
  * syncs, and only then moves them: a vote that was written meanwhile is not durable yet, and the
  * one before it must not go.
  */
-import { assert, type Environment, Mutex } from "@kvs/env";
 import {
+  type Environment,
+  Mutex,
+  assert,
   badArgument,
   numberFrom,
   optionsOf,
@@ -24,7 +26,7 @@ import {
   Wal,
   type WalOptions,
   type WalRetention,
-} from "@kvs/wal";
+} from "@kvs/wal/internal";
 
 import { type ConfigurationInput, toFounders } from "../core/configuration.ts";
 import { type Payloads } from "../core/entry.ts";

@@ -1,4 +1,4 @@
-import { ByteReader, concatBytes } from "@kvs/codec";
+import { ByteReader, concatBytes } from "@kvs/codec/internal";
 import { type TurnBudget } from "@kvs/env";
 import { expect, test } from "vitest";
 

@@ -1,5 +1,5 @@
 /** Compiles a custom analyzer in the form of Atlas Search: `{name, charFilters, tokenizer, tokenFilters}`. */
-import { atOnce, isKvsError, withoutCode } from "@kvs/env";
+import { atOnce, isKvsError, withoutCode } from "@kvs/env/internal";
 import { type Analyzer, TERM_CHARACTERS_MAX, WORD_CHARACTERS } from "./analyzer.ts";
 import {
   TEXT_GROWTH_MAX,

@@ -1,4 +1,4 @@
-import { type DocumentValue, Double, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, Double, entriesOf, isDocument } from "@kvs/codec/internal";
 import { badAnalyzer, quoted } from "./analyzer-error.ts";
 
 /** Reads the members of one object in the definition of an analyzer. Each method throws `SEARCH_BAD_ANALYZER` for a wrong value. */

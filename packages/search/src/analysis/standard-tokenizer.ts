@@ -5,7 +5,7 @@
  * - Each character of Han and Hiragana is a token. A run of Thai, Lao, Khmer or Myanmar is one token.
  * - A word that is longer than the limit is cut there, and its rest begins the next token.
  */
-import { codeUnitAt } from "@kvs/codec";
+import { codeUnitAt } from "@kvs/codec/internal";
 import {
   CONNECTOR,
   DIGIT,

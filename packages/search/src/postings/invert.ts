@@ -6,7 +6,7 @@
  *   write     the postings of each key
  */
 import { ByteWriter, type Turns } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { normOf } from "../scoring/bm25.ts";
 import { TermTable } from "../term-table.ts";
 import {

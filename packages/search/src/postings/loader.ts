@@ -8,7 +8,7 @@
  * 1. An attempt keeps its progress outside itself, and changes it only after the reads that the change needs.
  * 2. `spend` is called only where such progress was kept. An attempt that starts from the beginning each time must not call it.
  */
-import { type Turns, toHex } from "@kvs/codec";
+import { type Turns, toHex } from "@kvs/codec/internal";
 import type { SearchWork } from "../scoring/searcher.ts";
 import type { IndexRows } from "./index-rows.ts";
 import type { PageCache } from "./page-cache.ts";

@@ -4,7 +4,7 @@
  *
  * document-record.ts, term-cursor.ts and postings-cursor.ts describe what it writes.
  */
-import { type ByteReader, ByteWriter, crc32, writeVarint } from "@kvs/codec";
+import { type ByteReader, ByteWriter, crc32, writeVarint } from "@kvs/codec/internal";
 import { ManyFields } from "@kvs/env";
 import type { IndexWrite } from "./index-rows.ts";
 import type { Limits } from "./limits.ts";

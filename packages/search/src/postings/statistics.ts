@@ -1,4 +1,4 @@
-import { ByteWriter, concatBytes, digestOf } from "@kvs/codec";
+import { ByteWriter, concatBytes, digestOf } from "@kvs/codec/internal";
 import { damagedIndex } from "./index-error.ts";
 import type { IndexWrite } from "./index-rows.ts";
 import type { Loader } from "./loader.ts";

@@ -13,7 +13,7 @@
  * 1. With the bytes of an earlier search, a document that has not changed matches and scores as it did there.
  * 2. What they lack is taken from the index. Only documents that were written since then can depend on it.
  */
-import { ByteWriter, digestOf } from "@kvs/codec";
+import { ByteWriter, digestOf } from "@kvs/codec/internal";
 import { VarintReader } from "../postings/segment.ts";
 import { byteString, bytesOf, encodeText } from "../postings/term-key.ts";
 import type { SimilarTerm } from "./dictionary.ts";

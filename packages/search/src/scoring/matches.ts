@@ -1,4 +1,4 @@
-import { unreachable } from "@kvs/env";
+import { unreachable } from "@kvs/env/internal";
 import type { AnalyzedDocument, AnalyzedField } from "../postings/analyzed-document.ts";
 import { PhraseCounter } from "./phrase.ts";
 import type { BooleanQuery, PhraseQuery, Query } from "./query.ts";

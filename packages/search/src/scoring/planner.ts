@@ -1,4 +1,4 @@
-import { assert, unreachable } from "@kvs/env";
+import { assert, unreachable } from "@kvs/env/internal";
 import { indexError, tooManyClauses } from "../postings/index-error.ts";
 import type { SegmentView } from "../postings/index-state.ts";
 import type { Loader } from "../postings/loader.ts";

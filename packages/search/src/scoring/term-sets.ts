@@ -1,5 +1,5 @@
 /** What the queries for many terms mean, as ranges of a dictionary and as tests of single terms. */
-import { unreachable } from "@kvs/env";
+import { unreachable } from "@kvs/env/internal";
 import { AFTER_TEXT, encodeText, keyAfter } from "../postings/term-key.ts";
 import { FuzzyWord } from "./fuzzy.ts";
 import type { FuzzyQuery, TermSetQuery } from "./query.ts";

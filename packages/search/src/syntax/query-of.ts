@@ -1,5 +1,5 @@
 /** Analyzes a parsed query for the fields that it searches. */
-import { unreachable } from "@kvs/env";
+import { unreachable } from "@kvs/env/internal";
 import { type Token, lastWordOf } from "../analysis/analyzer.ts";
 import { tooManyClauses } from "../postings/index-error.ts";
 import type { Query } from "../scoring/query.ts";

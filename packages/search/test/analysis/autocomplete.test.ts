@@ -1,5 +1,9 @@
 import { expect, test } from "vitest";
-import { type AutocompleteOptions, autocompleteAnalyzers, tokensOf } from "../../src/index.ts";
+import {
+  type AutocompleteOptions,
+  autocompleteAnalyzers,
+} from "../../src/analysis/autocomplete.ts";
+import { tokensOf } from "../../src/index.ts";
 import { builtIn, slicedTokensOf, termsOf } from "./fixture.ts";
 
 function analyzersOf(

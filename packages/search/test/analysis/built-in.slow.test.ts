@@ -4,14 +4,10 @@ import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { BUILT_IN } from "../../src/analysis/built-in.ts";
 import { asciiFolded, fullyFolded, lowerCase } from "../../src/analysis/folding.ts";
-import {
-  ANALYZERS_VERSION,
-  LANGUAGES,
-  TERM_CHARACTERS_MAX,
-  analyzerOf,
-  stopWordsOf,
-  tokensOf,
-} from "../../src/index.ts";
+import { ANALYZERS_VERSION, analyzerOf, tokensOf } from "../../src/index.ts";
+import { LANGUAGES } from "../../src/analysis/stemmers.ts";
+import { TERM_CHARACTERS_MAX } from "../../src/analysis/analyzer.ts";
+import { stopWordsOf } from "../../src/analysis/stop-words.ts";
 import { builtIn, slicedTokensOf, termsOf } from "./fixture.ts";
 
 /** Indexes store these terms. If one must change, the analyzers need a new version beside this one. */

@@ -1,4 +1,4 @@
-import { type Turns, toHex } from "@kvs/codec";
+import { type Turns, toHex } from "@kvs/codec/internal";
 import {
   type AnalyzedDocument,
   type DocumentChange,

@@ -11,8 +11,8 @@ import {
   PendingDocuments,
   type Query,
   type Searcher,
-  matches,
 } from "../../src/index.ts";
+import { matches } from "../../src/scoring/matches.ts";
 import { MapIndex, idOf, numberOf, randomOf, rowsOf } from "./index-fixture.ts";
 import { compareTerms, naiveScores } from "./naive-search.ts";
 

@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { InvertedIndex, type Query, type SearchWork, matches } from "../../src/index.ts";
+import { InvertedIndex, type Query, type SearchWork } from "../../src/index.ts";
+import { matches } from "../../src/scoring/matches.ts";
 import {
   MapIndex,
   NEVER_WAITS,

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { fromHex, toHex } from "@kvs/codec";
+import { fromHex, toHex } from "@kvs/codec/internal";
 import { describe, expect, test } from "vitest";
 import {
   type DocumentChange,

@@ -1,5 +1,5 @@
-import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, TurnBudget, hashesOf } from "@kvs/env";
+import { encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, TurnBudget, hashesOf } from "@kvs/env/internal";
 import {
   DEFAULT_DATABASE,
   type DataRequest,
@@ -7,7 +7,7 @@ import {
   type HostedReplica,
   type Principal,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
 import { isLoggedOut } from "../accounts/logouts.ts";
 import { type Need, Rights, grantsOf } from "../accounts/rights.ts";

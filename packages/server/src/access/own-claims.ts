@@ -4,7 +4,7 @@ import {
   type Principal,
   protocolError,
   requireUnderRules,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /** The same executor, whose requests obey the rules for the claims that a principal has when they begin. */
 export function withOwnClaims(inner: DatabaseExecutor, principal: Principal): DatabaseExecutor {

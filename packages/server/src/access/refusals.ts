@@ -1,5 +1,5 @@
 /** What a caller is told: why it is refused, and what is left of answers and errors that would show it too much. */
-import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
+import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env/internal";
 import {
   type Answers,
   type CollectionDescription,
@@ -9,7 +9,7 @@ import {
   type Principal,
   plainError,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Need, type Rights, accessOf, concernsServer } from "../accounts/rights.ts";
 import { type Caller } from "../base/guard.ts";
 

@@ -15,8 +15,8 @@
  * 7. A transaction that may come to need the rules begins at the second guard. Each of its requests is decided as it would be
  *    outside. One that the ordinary rights allow passes both guards and skips the rules, so rules 1 to 4 hold for those rights.
  */
-import { toHex } from "@kvs/codec";
-import { type Clock, FreshSet, type KvsError, isKvsError } from "@kvs/env";
+import { toHex } from "@kvs/codec/internal";
+import { type Clock, FreshSet, type KvsError, isKvsError } from "@kvs/env/internal";
 import {
   type AnswerTo,
   type Batches,
@@ -32,7 +32,7 @@ import {
   type RequestOf,
   type TransactionExecutor,
   ownedAnswer,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Accounts } from "../accounts/account-view.ts";
 import {
   type Need,

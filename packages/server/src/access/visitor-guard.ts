@@ -12,7 +12,7 @@ import {
   type HostedReplica,
   REQUEST_FORMATS,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { GRANTED_OPERATIONS, accessOf } from "../accounts/rights.ts";
 
 const READS = GRANTED_OPERATIONS.filter((operation) => accessOf(operation) === "read");

@@ -1,5 +1,5 @@
-import { toHex } from "@kvs/codec";
-import { type Environment, type KvsError, hashesOf, quote } from "@kvs/env";
+import { toHex } from "@kvs/codec/internal";
+import { type Environment, type KvsError, hashesOf, quote } from "@kvs/env/internal";
 import {
   type AccountChange,
   type BatchOperation,
@@ -11,7 +11,7 @@ import {
   protocolError,
   splitHeldRole,
   unknownTenant,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type AccountRows, TOKEN_KEY, accountKey } from "./account-rows.ts";
 import { type KeyAccount, type UserAccount } from "./account-view.ts";
 import {

@@ -3,7 +3,7 @@
  *
  * An *operation* is a name that a grant may list: one that a target states, or that of a route of HTTP.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import {
   type Access,
   type DataRequest,
@@ -14,7 +14,7 @@ import {
   type RequestType,
   type Target,
   splitHeldRole,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Tenancy } from "./tenancy.ts";
 
 const ROUTES = ["cluster"] as const;

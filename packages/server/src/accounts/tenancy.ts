@@ -2,14 +2,14 @@
  * What a tenant's record allows a caller, beside its roles. It is a part of the caller's `Rights`, so a change of the state
  * reaches open connections, cursors and transactions as a revocation does.
  */
-import { type KvsError, quote } from "@kvs/env";
+import { type KvsError, quote } from "@kvs/env/internal";
 import {
   type DataRequest,
   REQUEST_FORMATS,
   type RequestFormat,
   type TenantUse,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type TenantRecord, copyingUser, isBeingFilled, stateOf } from "./tenant-rows.ts";
 
 export class Tenancy {

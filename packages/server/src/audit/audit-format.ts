@@ -14,7 +14,7 @@
  *
  * Source: Schneier and Kelsey, "Secure Audit Logs to Support Computer Forensics" (1999), without the changing key.
  */
-import { encodeUtf8, toDate, toHex } from "@kvs/codec";
+import { encodeUtf8, toDate, toHex } from "@kvs/codec/internal";
 import { type Hashes } from "@kvs/env";
 
 /** A record and its hash. It vouches for all records up to it. */

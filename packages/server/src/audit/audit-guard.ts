@@ -8,7 +8,7 @@
  * For speed, the texts of a connection and of its recent kinds of requests are kept, and an answer that need not wait is
  * observed from the side. A put that repeats the one before it then costs a promise and a comparison.
  */
-import { AssertionFailure, type Clock, FreshSet, isKvsError } from "@kvs/env";
+import { AssertionFailure, type Clock, FreshSet, isKvsError } from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
@@ -26,7 +26,7 @@ import {
   type Target,
   type TransactionExecutor,
   toKvsError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Caller, type Guard } from "../base/guard.ts";
 import { member } from "./audit-format.ts";
 import { type AuditLog, type QueuedRecord, type Trail, principalMembers } from "./audit-log.ts";

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { auditError } from "./audit-error.ts";
 
 /** Whoever reads the log can try keys against it, so a key is no password. */

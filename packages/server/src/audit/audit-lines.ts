@@ -1,5 +1,5 @@
-import { concatBytes, decodeUtf8, isUtf8 } from "@kvs/codec";
-import { type Disk, isKvsError, readFullyAt } from "@kvs/env";
+import { concatBytes, decodeUtf8, isUtf8 } from "@kvs/codec/internal";
+import { type Disk, isKvsError, readFullyAt } from "@kvs/env/internal";
 import { auditError } from "./audit-error.ts";
 import {
   type AuditFile,

@@ -15,8 +15,14 @@
  * be recorded on followers and without a leader. So a write that was committed but not answered can lack its record after a
  * crash, and the next start records that there was a crash.
  */
-import { type Environment, ManyFields, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
-import { KnownOptions, type Principal, protocolError } from "@kvs/protocol";
+import {
+  type Environment,
+  ManyFields,
+  type Timer,
+  isKvsError,
+  scheduleUpkeep,
+} from "@kvs/env/internal";
+import { KnownOptions, type Principal, protocolError } from "@kvs/protocol/internal";
 import { type AuditEvent, type AuditSink } from "../base/audit-sink.ts";
 import { type CheckStatus } from "../base/check-status.ts";
 import { type Metrics } from "../base/metrics.ts";

@@ -1,4 +1,4 @@
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 
 /** `denied` stands for requests of any kind that were refused for lack of rights. */
 export const AUDIT_CATEGORIES = ["login", "admin", "write", "read", "denied"] as const;

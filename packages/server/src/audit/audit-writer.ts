@@ -7,7 +7,7 @@
  * 3. Each start begins a new file. Of older files only a torn end is ever cut off: other damage is evidence.
  * 4. A file is removed only after a durable record says so.
  */
-import { decodeUtf8, encodeUtf8, encodeUtf8Into } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8, encodeUtf8Into } from "@kvs/codec/internal";
 import {
   type Disk,
   type Environment,
@@ -17,7 +17,7 @@ import {
   hashesOf,
   isKvsError,
   parentOf,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   AUDIT_FORMAT,
   type AuditFile,

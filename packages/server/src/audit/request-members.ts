@@ -2,7 +2,14 @@
  * What a record says of a request and its answer, beside its type and collection: what the member `audit` of the request's
  * row names, and nothing else.
  */
-import { decodeDocument, decodeKey, entriesOf, isDate, isDocument, toHex } from "@kvs/codec";
+import {
+  decodeDocument,
+  decodeKey,
+  entriesOf,
+  isDate,
+  isDocument,
+  toHex,
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import {
   type AuditMembers,
@@ -10,7 +17,7 @@ import {
   Encoded,
   EncodedKey,
   type RequestFormat,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { member, quote, scalar } from "./audit-format.ts";
 
 /** Of users' data in one record. With the escapes of its last text it stays far below the longest line. */

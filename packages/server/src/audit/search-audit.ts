@@ -3,7 +3,7 @@
  * belongs to the window in which it begins. Hashes are not checked, and lines that are no records are left out.
  */
 import { type Disk, isKvsError } from "@kvs/env";
-import { type AuditPage, type RequestOf, badArgument } from "@kvs/protocol";
+import { type AuditPage, type RequestOf, badArgument } from "@kvs/protocol/internal";
 import { type AuditRecord, auditFilesIn } from "./audit-format.ts";
 import { type AuditLine, readLines } from "./audit-lines.ts";
 

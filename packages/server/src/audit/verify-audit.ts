@@ -1,5 +1,5 @@
-import { encodeUtf8, toHex } from "@kvs/codec";
-import { type Environment, type Hashes, hashesOf } from "@kvs/env";
+import { encodeUtf8, toHex } from "@kvs/codec/internal";
+import { type Environment, type Hashes, hashesOf } from "@kvs/env/internal";
 import { auditError } from "./audit-error.ts";
 import {
   AUDIT_FORMAT,

@@ -23,15 +23,15 @@ import {
   type BackupWriterOptions,
   HOLD_BYTES_DEFAULT,
   storeContents,
-} from "@kvs/archive/core";
-import { KvsError, assert, ignoreFailure, isKvsError, withoutCode } from "@kvs/env";
+} from "@kvs/archive/core/internal";
+import { KvsError, assert, ignoreFailure, isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   type BackupOverview,
   type HostedDatabase,
   type TakenBackup,
   notLeader,
-} from "@kvs/protocol";
-import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
+} from "@kvs/protocol/internal";
+import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine/internal";
 import { type LogIndex, type Term } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { timelinesIn } from "../follow/archive-source.ts";

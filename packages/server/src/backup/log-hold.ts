@@ -9,7 +9,7 @@
  * 4. A leader whose target keeps up gives way only as far as the target has the log. Its last second would free little
  *    space, and cost a gap and a full backup.
  */
-import { type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import { type LogIndex } from "@kvs/raft";
 import { type StreamPosition } from "../follow/raft-commit-stream.ts";
 import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";

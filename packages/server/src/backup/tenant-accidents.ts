@@ -1,4 +1,4 @@
-import { type WatchedKeys } from "@kvs/query/engine";
+import { type WatchedKeys } from "@kvs/query/engine/internal";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 

@@ -5,9 +5,15 @@
  * for minutes, unless the writer has changed what it would show. The newest range ends where the writer says that it does.
  */
 import { type BackupStatus, type ReadOptions, readRestoreWindow } from "@kvs/archive/core";
-import { CancelSource, type Environment, type Timer, isKvsError, withoutCode } from "@kvs/env";
+import {
+  CancelSource,
+  type Environment,
+  type Timer,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env/internal";
 import { type BackupOverview } from "@kvs/protocol";
-import { timestampToMs } from "@kvs/txn";
+import { timestampToMs } from "@kvs/txn/internal";
 
 const FRESH_MS = 300_000;
 const RETRY_MS = 10_000;

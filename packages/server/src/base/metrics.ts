@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /**
  * The counters, gauges and histograms of a server, which `collect` reads as plain data.

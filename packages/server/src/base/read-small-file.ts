@@ -1,4 +1,4 @@
-import { type Disk, readFullyAt } from "@kvs/env";
+import { type Disk, readFullyAt } from "@kvs/env/internal";
 
 /** Reads a file up to `bytesMax`. @returns `undefined` if there is none. @throws {KvsError} errors of the disk. */
 export async function readSmallFile(

@@ -5,7 +5,7 @@ import {
   HANDSHAKE_TIMEOUT_MS,
   IDLE_TIMEOUT_MS,
   TRANSACTIONS_MAX,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /** Every limit is a positive integer. */
 export interface ServerLimits {

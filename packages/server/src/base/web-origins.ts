@@ -20,7 +20,7 @@
  * fetch"; W3C, Fetch Metadata Request Headers, 3.
  */
 import { type HttpRequest } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import { isLoopback } from "./is-loopback.ts";
 
 type Headers = ReadonlyMap<string, string>;

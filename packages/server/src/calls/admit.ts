@@ -5,8 +5,8 @@
  *    message has the name that the certificate must match.
  * 2. `Server` keeps the clients of a proxy away from the paths of nodes before any of this runs.
  */
-import { decodeBase64, decodeDocument, decodeUtf8 } from "@kvs/codec";
-import { type Environment, type HttpRequest, isKvsError, unreachable } from "@kvs/env";
+import { decodeBase64, decodeDocument, decodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, type HttpRequest, isKvsError, unreachable } from "@kvs/env/internal";
 import { type ClusterStatus, type Principal } from "@kvs/protocol";
 import type * as z from "zod/mini";
 import { originIn } from "../base/web-origins.ts";

@@ -1,6 +1,6 @@
-import { type DocumentValue, decodeUtf8 } from "@kvs/codec";
+import { type DocumentValue, decodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, isKvsError } from "@kvs/env";
-import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
+import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol/internal";
 import { NODE_CALLS } from "./node-calls.ts";
 import { isAnswerOf, send } from "./send.ts";
 

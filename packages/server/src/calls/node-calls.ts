@@ -8,8 +8,8 @@
  * A standby asks its primary by ordinary requests of the client protocol, with a login and rights. Those have their rows in
  * `@kvs/protocol`.
  */
-import { HTTP_BODY_MAX_BYTES } from "@kvs/env";
-import { type Principal, WIRE_PATH } from "@kvs/protocol";
+import { HTTP_BODY_MAX_BYTES } from "@kvs/env/internal";
+import { type Principal, WIRE_PATH } from "@kvs/protocol/internal";
 import * as z from "zod/mini";
 import { type UsageReport, type WriteQuestion } from "./call-messages.ts";
 import { PRINCIPAL, SITE_MESSAGE, USAGE_REPORT, WRITE_QUESTION } from "./call-schemas.ts";

@@ -1,5 +1,5 @@
-import { type DocumentValue, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
-import { type Environment, type HttpResponse, assert } from "@kvs/env";
+import { type DocumentValue, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, type HttpResponse, assert } from "@kvs/env/internal";
 import { DIRECT_OPTION } from "../base/proxy-headers.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { FORWARDED_HEADER, type HttpCall, type Outgoing } from "./node-calls.ts";

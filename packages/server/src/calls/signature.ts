@@ -1,6 +1,6 @@
 /** The proof `signature`: a body begins with the HMAC-SHA-256 of the call's label and of the rest of the body. */
-import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, hashesOf } from "@kvs/env";
+import { encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, hashesOf } from "@kvs/env/internal";
 
 const SIGNATURE_BYTES = 32;
 

@@ -6,8 +6,8 @@ import {
   type Connection,
   type Environment,
   type KvsError,
-} from "@kvs/env";
-import { type FeedMessage, type FrameWriter, REQUEST_FORMATS } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { type FeedMessage, type FrameWriter, REQUEST_FORMATS } from "@kvs/protocol/internal";
 
 /**
  * The forms of answers that hold keys, values and documents. A form that administration uses too is left out, and so are

@@ -1,5 +1,5 @@
-import { NOT_SAMPLED } from "@kvs/env";
-import { type FrameReader, type TraceNotes, readTraceNote } from "@kvs/protocol";
+import { NOT_SAMPLED } from "@kvs/env/internal";
+import { type FrameReader, type TraceNotes, readTraceNote } from "@kvs/protocol/internal";
 
 /** What the client of one connection has said about the traces of its requests. */
 export class CallerTraces {

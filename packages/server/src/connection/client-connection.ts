@@ -16,7 +16,7 @@
  * 4. The database is released when the connection is closed and no request is in flight.
  * 5. Before its login a client opens no database, and none of its long frames is read.
  */
-import { type DocumentObject, encodeUtf8, toHex } from "@kvs/codec";
+import { type DocumentObject, encodeUtf8, toHex } from "@kvs/codec/internal";
 import {
   AssertionFailure,
   CancelSource,
@@ -27,10 +27,10 @@ import {
   type KvsError,
   LONG_FRAME_BYTES,
   ManyFields,
-  assert,
+  RELEASE,
   type TurnBudget,
-} from "@kvs/env";
-import { RELEASE } from "@kvs/env/internal";
+  assert,
+} from "@kvs/env/internal";
 import {
   ExecutorDatabase,
   FrameReader,
@@ -49,7 +49,7 @@ import {
   welcomeDocument,
   writeError,
   writeGoodbye,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Access } from "../access/access.ts";
 import { type Caller, type Guard, guarded } from "../base/guard.ts";
 import { type ServerLimits } from "../base/server-limits.ts";

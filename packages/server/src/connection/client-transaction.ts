@@ -8,7 +8,7 @@ import {
   REQUEST_FORMATS,
   type RequestContext,
   type TransactionExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /**
  * A transaction of a connection: its requests are executed in the order in which they are made, each

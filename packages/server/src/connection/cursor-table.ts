@@ -1,11 +1,11 @@
-import { type Clock, FreshMap, assert } from "@kvs/env";
+import { type Clock, FreshMap, assert } from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
   type CursorCharge,
   type ItemWriter,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { MESSAGE_BYTES, STEPS_AHEAD } from "../follow/stream-messages.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 

@@ -8,7 +8,7 @@ import {
   type TestHooks,
   type TurnBudget,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_MAX,
@@ -32,7 +32,7 @@ import {
   toKvsError,
   writeError,
   isPoll,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type ServerLimits } from "../base/server-limits.ts";
 import { type Admission } from "../limits/admission.ts";
 import { type IdleCursors } from "../limits/idle-cursors.ts";

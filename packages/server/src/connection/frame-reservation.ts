@@ -1,5 +1,4 @@
-import { KvsError, type MemoryBudget } from "@kvs/env";
-import { SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
+import { KvsError, type MemoryBudget, SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
 import { type FrameReader } from "@kvs/protocol";
 import { type Owner } from "../limits/owners.ts";
 

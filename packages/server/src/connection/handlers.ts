@@ -27,7 +27,7 @@ import {
   readTransactionOptions,
   requestFormat,
   isLive,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type CursorTable, type StepBounds } from "./cursor-table.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { type BegunTransaction, type TransactionTable } from "./transaction-table.ts";

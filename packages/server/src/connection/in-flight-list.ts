@@ -1,5 +1,5 @@
-import { assert } from "@kvs/env";
-import { type RequestKind } from "@kvs/protocol";
+import { assert } from "@kvs/env/internal";
+import { type RequestKind } from "@kvs/protocol/internal";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { type FrameReservation } from "./frame-reservation.ts";
 

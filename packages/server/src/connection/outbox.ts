@@ -5,8 +5,8 @@ import {
   type MemoryBudget,
   SEND_BUFFER_BYTES,
   TurnBudget,
-} from "@kvs/env";
-import { FRAME_MESSAGES_MAX, FrameWriter, NO_REQUEST } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { FRAME_MESSAGES_MAX, FrameWriter, NO_REQUEST } from "@kvs/protocol/internal";
 import { type Owner } from "../limits/owners.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type AnswerCompression } from "./answer-compression.ts";

@@ -4,7 +4,7 @@ import {
   type RequestContext,
   type RequestKind,
   requestFormat,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { HandledRequest } from "./handlers.ts";
 
 /** The name of a lease has at most 500 bytes, and its holder is a UUID. */

@@ -1,5 +1,5 @@
 /** The classes of requests that the limits of a connection distinguish. */
-import { RequestCode, type RequestKind } from "@kvs/protocol";
+import { RequestCode, type RequestKind } from "@kvs/protocol/internal";
 
 /** Whether a request writes outside a transaction. */
 export function isAutocommitWrite({ isWrite, isBound }: RequestKind): boolean {

@@ -1,11 +1,11 @@
-import { type Clock, FreshMap, KvsError } from "@kvs/env";
+import { type Clock, FreshMap, KvsError } from "@kvs/env/internal";
 import {
   AHEAD_NUMBERS_FROM,
   type DatabaseExecutor,
   TRANSACTION_TIMEOUT_MS,
   type TransactionOptions,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { ClientTransaction } from "./client-transaction.ts";
 
 export interface TransactionTableOptions {

@@ -1,5 +1,5 @@
 import { isKvsError } from "@kvs/env";
-import { type FrameReader, NO_REQUEST, RequestCode, requestFormat } from "@kvs/protocol";
+import { type FrameReader, NO_REQUEST, RequestCode, requestFormat } from "@kvs/protocol/internal";
 
 /** Urgent requests that keep their order: those of the transaction with this number, or all others. */
 export type Lane = number | "control";

@@ -5,7 +5,7 @@ import {
   type Environment,
   TurnBudget,
   assert,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type DocumentObject,
   type DocumentValue,
@@ -20,7 +20,7 @@ import {
   REQUEST_TIMEOUT_MS,
   RequestCode,
   helloDocument,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { DEFAULT_LIMITS } from "../base/server-limits.ts";
 import { Admission } from "../limits/admission.ts";
 import { Logins } from "../login/logins.ts";

@@ -1,4 +1,4 @@
-import { type KvsError, ignoreFailure } from "@kvs/env";
+import { type KvsError, ignoreFailure } from "@kvs/env/internal";
 import { type HostedReplica, type NumberedWrite } from "@kvs/protocol";
 
 /** Refusals that may be over a moment later, and after which the client repeats its writes in order. */

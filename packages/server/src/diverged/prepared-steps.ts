@@ -3,9 +3,9 @@
  * may have committed in other stores on the strength of it. And if this store was the home of a transaction across stores, other
  * stores may wait in doubt for a decision that only these data have.
  */
-import { decodeUtf8 } from "@kvs/codec";
-import { type AcrossDecision, acrossGlobalId, acrossPartOf } from "@kvs/protocol";
-import { type ChangeDescriber, type DescribedChange } from "@kvs/query/engine";
+import { decodeUtf8 } from "@kvs/codec/internal";
+import { type AcrossDecision, acrossGlobalId, acrossPartOf } from "@kvs/protocol/internal";
+import { type ChangeDescriber, type DescribedChange } from "@kvs/query/engine/internal";
 import {
   BatchReader,
   MUTATION_DELETE,
@@ -13,7 +13,7 @@ import {
   type Store,
   type Timestamp,
   decodePreparedRow,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 
 export type PreparedStep =
   | {

@@ -10,14 +10,14 @@
  * 3. A node saves its commit index lazily, so entries behind it may have been acknowledged. They are exported, and marked.
  */
 import { type DocumentValue } from "@kvs/codec";
-import { CopyOnWriteDisk, type Environment, TurnBudget } from "@kvs/env";
+import { CopyOnWriteDisk, type Environment, TurnBudget } from "@kvs/env/internal";
 import {
   ChangeDescriber,
   type DescribedChange,
   KeyFollower,
   engineDependenciesOf,
-} from "@kvs/query/engine";
-import { type LogIndex, countOf } from "@kvs/raft";
+} from "@kvs/query/engine/internal";
+import { type LogIndex, countOf } from "@kvs/raft/internal";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import { type StampedBatch, Store, type StoreOptions, type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";

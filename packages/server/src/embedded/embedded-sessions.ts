@@ -10,7 +10,7 @@
  * 3. A session is a random number. Opening one writes nothing, and every number is a valid session.
  */
 import { ByteReader, ByteWriter } from "@kvs/codec";
-import { type Environment, KvsError, isKvsError, randomId, withoutCode } from "@kvs/env";
+import { type Environment, KvsError, isKvsError, randomId, withoutCode } from "@kvs/env/internal";
 import {
   type DataRequest,
   type DatabaseExecutor,
@@ -29,7 +29,7 @@ import {
   type Timestamp,
   appendAndWait,
   encodeBatch,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { shuttingDown } from "../connection/exchange.ts";
 import { PassedWrites } from "../replication/sessions/passed-writes.ts";
 import {

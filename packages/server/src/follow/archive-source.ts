@@ -9,7 +9,7 @@
  * 3. A target has no clock and no leader. An idle primary, a dead one and one that cannot upload all look the same here.
  */
 import { BackupTail, type TailOptions, type TailView } from "@kvs/archive/core";
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type CancelSignal, CancelSource, type Environment } from "@kvs/env";
 import {
   type History,

@@ -1,5 +1,5 @@
 import { type CancelSignal, type KvsError } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import { type StampedBatch, type Timestamp } from "@kvs/txn";
 import { type History, type Position } from "../timelines/history.ts";
 

@@ -25,7 +25,7 @@ import {
   isKvsError,
   sleep,
   untilTrue,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Batches,
   type FeedMessage,
@@ -34,7 +34,7 @@ import {
   type Principal,
   type RequestOf,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Store, type Timestamp } from "@kvs/txn";
 import { type ReplicaState } from "../replication/replica-state.ts";
 import { type History, type Position, isAncestor } from "../timelines/history.ts";

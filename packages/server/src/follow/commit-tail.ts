@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Timestamp } from "@kvs/txn";
 import { type CommitsAfter, type StreamedCommit } from "./commit-source.ts";
 

@@ -1,6 +1,6 @@
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
-import { type CancelSignal, type Environment, ignoreFailure } from "@kvs/env";
-import { type FollowRequest, notLeader } from "@kvs/protocol";
+import { type CancelSignal, type Environment, ignoreFailure } from "@kvs/env/internal";
+import { type FollowRequest, notLeader } from "@kvs/protocol/internal";
 import { type RaftNode } from "@kvs/raft";
 import { type WalGroupLog } from "@kvs/raft/wal";
 import { type Timestamp } from "@kvs/txn";

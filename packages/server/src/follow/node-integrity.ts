@@ -19,8 +19,8 @@ import {
   sleep,
   throwIfCanceled,
   withoutCode,
-} from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { protocolError } from "@kvs/protocol/internal";
 import { serverError } from "../base/server-error.ts";
 import { type ReplicaState } from "../replication/replica-state.ts";
 import { type TimelinesNote } from "../timelines/timelines-file.ts";

@@ -9,12 +9,12 @@ import {
   type Connection,
   type Environment,
   KvsError,
+  RELEASE,
   type Timer,
   ignoreFailure,
   isKvsError,
   scheduleUpkeep,
-} from "@kvs/env";
-import { RELEASE } from "@kvs/env/internal";
+} from "@kvs/env/internal";
 import {
   type Credentials,
   DEFAULT_DATABASE,
@@ -29,7 +29,7 @@ import {
   helloDocument,
   readError,
   readWelcome,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 const CONNECT_MS = 3000;
 const TICK_MS = 1000;

@@ -1,4 +1,4 @@
-import { encodeBase64, newestFormat } from "@kvs/codec";
+import { encodeBase64, newestFormat } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type ClientTls,
@@ -8,7 +8,7 @@ import {
   ignoreFailure,
   isKvsError,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type AnswerTo,
   type DataRequest,
@@ -22,7 +22,7 @@ import {
   protocolError,
   saltPassword,
   scramNonce,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { isLoopback } from "../base/is-loopback.ts";
 import { type Position } from "../timelines/history.ts";
 import {

@@ -35,8 +35,8 @@ import {
   sleep,
   throwIfCanceled,
   within,
-} from "@kvs/env";
-import { type Timestamp, timestampToMs } from "@kvs/txn";
+} from "@kvs/env/internal";
+import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
 import {
   type Position,

@@ -7,8 +7,14 @@
  * complete only if it begins at a `StreamPosition` that is still in the log, or if it meets a commit at or before the
  * requested timestamp.
  */
-import { COMPRESSED_BYTES_MIN, type Environment, TurnBudget, assert, isKvsError } from "@kvs/env";
-import { type EntryBatch, type LogIndex, type RaftNode, countOf } from "@kvs/raft";
+import {
+  COMPRESSED_BYTES_MIN,
+  type Environment,
+  TurnBudget,
+  assert,
+  isKvsError,
+} from "@kvs/env/internal";
+import { type EntryBatch, type LogIndex, type RaftNode, countOf } from "@kvs/raft/internal";
 import { type WalGroupLog } from "@kvs/raft/wal";
 import { type Store, type Timestamp } from "@kvs/txn";
 import { decodeCommand } from "../replication/command.ts";

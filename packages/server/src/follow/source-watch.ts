@@ -6,8 +6,14 @@
  * 2. It moves the reader from such a source to one that can confirm, or else to one that has more commits.
  * 3. It moves the reader back to a source earlier in the list, once that source can confirm again.
  */
-import { type Environment, type Timer, ignoreFailure, isKvsError, scheduleUpkeep } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import {
+  type Environment,
+  type Timer,
+  ignoreFailure,
+  isKvsError,
+  scheduleUpkeep,
+} from "@kvs/env/internal";
+import { protocolError } from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { PacedQuestions } from "../replication/paced-questions.ts";
 import { continues } from "../timelines/history.ts";

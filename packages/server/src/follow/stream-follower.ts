@@ -7,10 +7,10 @@ import {
   assert,
   throwIfCanceled,
   untilTrue,
-} from "@kvs/env";
-import { type LeaderHint, protocolError } from "@kvs/protocol";
-import { type DatabaseEngine, removeStandaloneNote } from "@kvs/query/engine";
-import { type Store, type StoreOptions, type Timestamp, timestampToMs } from "@kvs/txn";
+} from "@kvs/env/internal";
+import { type LeaderHint, protocolError } from "@kvs/protocol/internal";
+import { type DatabaseEngine, removeStandaloneNote } from "@kvs/query/engine/internal";
+import { type Store, type StoreOptions, type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { NodeFile } from "../replication/membership/node-file.ts";

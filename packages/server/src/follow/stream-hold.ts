@@ -13,7 +13,7 @@ import {
   type Timer,
   isKvsError,
   scheduleUpkeep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { type Timestamp } from "@kvs/txn";

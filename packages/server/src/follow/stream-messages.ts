@@ -11,10 +11,10 @@
  *
  * A long batch is cut over several pages, so that no message keeps a turn or a link busy. Format: docs/formats/wire.md.
  */
-import { ByteReader, ByteWriter, crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type CompressibleRange, type KvsError, assert } from "@kvs/env";
-import { type FeedMessage, protocolError } from "@kvs/protocol";
-import { BATCH_BYTES_MAX, type StampedBatch, type Timestamp } from "@kvs/txn";
+import { ByteReader, ByteWriter, crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
+import { type CompressibleRange, type KvsError, assert } from "@kvs/env/internal";
+import { type FeedMessage, protocolError } from "@kvs/protocol/internal";
+import { BATCH_BYTES_MAX, type StampedBatch, type Timestamp } from "@kvs/txn/internal";
 import * as z from "zod/mini";
 import { type Position } from "../timelines/history.ts";
 import { TIMELINES } from "../timelines/timelines-schema.ts";

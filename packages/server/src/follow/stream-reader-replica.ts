@@ -1,4 +1,4 @@
-import { KvsError, type TurnBudget, isKvsError, withoutCode } from "@kvs/env";
+import { KvsError, type TurnBudget, isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   type DatabaseExecutor,
   type DataRequest,
@@ -11,8 +11,8 @@ import {
   notLeader,
   protocolError,
   requireUnderRules,
-} from "@kvs/protocol";
-import { type DatabaseEngine, versionOfToken } from "@kvs/query/engine";
+} from "@kvs/protocol/internal";
+import { type DatabaseEngine, versionOfToken } from "@kvs/query/engine/internal";
 import { type Timestamp } from "@kvs/txn";
 import { type Get } from "../replication/get-rounds.ts";
 import { type Replica } from "../replication/replica.ts";

@@ -1,4 +1,4 @@
-import { newestFormat } from "@kvs/codec";
+import { newestFormat } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Environment,
@@ -9,7 +9,7 @@ import {
   isKvsError,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type StoreOptions, type Timestamp } from "@kvs/txn";
 import { hasOwnData } from "../replication/data-log.ts";

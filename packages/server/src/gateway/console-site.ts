@@ -7,7 +7,7 @@
  * 2. The files are read at the first visit.
  * 3. The name of each file but the page has a hash of its content, so browsers keep it.
  */
-import { decodeUtf8, encodeBase64, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, type HttpRequest, type HttpResponse } from "@kvs/env";
 
 /** `index.html`, and the other files as `NAME.gz`. */

@@ -14,7 +14,12 @@
  * 4. Once its command is killed, the follower adds `isKilled` to its questions. It still waits for the result, which says
  *    whether anything was written.
  */
-import { type DocumentValue, decodeDocument, encodeBase64, encodeDocument } from "@kvs/codec";
+import {
+  type DocumentValue,
+  decodeDocument,
+  encodeBase64,
+  encodeDocument,
+} from "@kvs/codec/internal";
 import {
   CancelSource,
   type CancelSignal,
@@ -26,7 +31,7 @@ import {
   isKvsError,
   throwIfCanceled,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type AggregateIntoRequest,
   Encoded,
@@ -34,7 +39,7 @@ import {
   type RequestContext,
   checkDatabaseName,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { plainAddress } from "../base/networks.ts";
 import { admit } from "../calls/admit.ts";
 import { type SentOrder, type WriteQuestion } from "../calls/call-messages.ts";

@@ -28,7 +28,7 @@ import {
   type RequestContext,
   protocolError,
   toKvsError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { forbidden, loggedOut } from "../access/refusals.ts";
 import { grantsOf, rightsByPlace } from "../accounts/rights.ts";
 import { plainAddress } from "../base/networks.ts";

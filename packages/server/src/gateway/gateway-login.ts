@@ -16,7 +16,7 @@ import {
   type Principal,
   TRANSACTION_TIMEOUT_MS,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Caller, guarded } from "../base/guard.ts";
 import { type DatabaseLease } from "../connection/open-databases.ts";
 import { type Throttle } from "../limits/throttle.ts";

@@ -7,7 +7,7 @@ import {
   type GatewayPortOptions,
   WIRE_PATH,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { compileFilter, parseFilter } from "@kvs/query/engine";
 import { serverError } from "../base/server-error.ts";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/exchange.ts";

@@ -24,7 +24,7 @@ import {
   type UnreadBody,
   endWith,
   isKvsError,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type CursorCharge,
   type HttpCaller,
@@ -33,7 +33,7 @@ import {
   REQUEST_TIMEOUT_MS,
   protocolError,
   tooLateForHttp,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type WebOrigins } from "../base/web-origins.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
 import {

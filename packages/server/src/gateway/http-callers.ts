@@ -11,7 +11,7 @@ import {
   checkDatabaseName,
   protocolError,
   toKvsError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { loggedOut } from "../access/refusals.ts";
 import { plainAddress } from "../base/networks.ts";
 import { nodesWithData } from "../calls/admit.ts";

@@ -9,7 +9,7 @@
  * 3. A request is forwarded once, and only to an address in the lists of members and read replicas.
  */
 import { type HttpRequest, type HttpResponse, type Span, isKvsError } from "@kvs/env";
-import { type Principal, protocolError } from "@kvs/protocol";
+import { type Principal, protocolError } from "@kvs/protocol/internal";
 import { type KnownCluster, admit, nodesWithData } from "../calls/admit.ts";
 import { FORWARDED_HEADER, NODE_CALLS } from "../calls/node-calls.ts";
 import { send } from "../calls/send.ts";

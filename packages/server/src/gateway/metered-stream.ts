@@ -8,7 +8,7 @@
  * 4. A connection that ends amid a long message is reset. After an orderly end, MongoDB's driver for Node.js waits for ever to send
  *    the rest: `writeCommand` in its cmap/connection.ts awaits only the events `drain` and `error`.
  */
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import {
   type ByteStream,
   type CancelSignal,
@@ -16,7 +16,7 @@ import {
   type Environment,
   LONG_FRAME_BYTES,
   ManyFields,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type ServerLimits } from "../base/server-limits.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
 import { type Owner } from "../limits/owners.ts";

@@ -1,5 +1,5 @@
 import { type Environment, type HttpRequest, type ProxiedClient } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import { type AuditSink } from "../base/audit-sink.ts";
 import { type Counter, type Metrics } from "../base/metrics.ts";
 import { NetworkList, countedAddress, isAddress, plainAddress } from "../base/networks.ts";

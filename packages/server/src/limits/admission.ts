@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /**
  * Counts the requests that wait for a database, and their bytes, over all connections. The bound is

@@ -14,9 +14,8 @@
  *    locks the owner out for longer, until it has gone without one for a while.
  * 6. A subject that holds at least half of its group's memory is evicted alone.
  */
-import { type Environment } from "@kvs/env";
-import { belongsToOwner, groupOfOwner } from "@kvs/env/internal";
-import { type Principal, protocolError } from "@kvs/protocol";
+import { type Environment, belongsToOwner, groupOfOwner } from "@kvs/env/internal";
+import { type Principal, protocolError } from "@kvs/protocol/internal";
 import { type Counter, type Metrics } from "../base/metrics.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { type Holding, type Owners } from "./owners.ts";

@@ -8,8 +8,7 @@
  * 3. Cursors stay for minutes, and a budget that they had overdrawn would stop all requests for that long. So the memory of
  *    requests is charged with them only up to half of it, and only while that leaves some of it free.
  */
-import { KvsError, MemoryBudget } from "@kvs/env";
-import { groupOfOwner } from "@kvs/env/internal";
+import { KvsError, MemoryBudget, groupOfOwner } from "@kvs/env/internal";
 import { type CursorCharge } from "@kvs/protocol";
 
 /** What an open cursor takes beside its documents: a short query, its scan, and the guards of its database. */

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import {
   type Clock,
   type HttpRequest,
@@ -12,7 +12,7 @@ import {
   type Principal,
   type TenantQuotas,
   checkCallerLimits,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type Caller } from "../base/guard.ts";

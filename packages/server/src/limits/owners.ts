@@ -11,8 +11,15 @@
  *    group of a JWT is its tenant, or else the issuer. All visitors are a group of their own, so that
  *    they cannot crowd out the users who have signed in.
  */
-import { type Environment, MemoryBudget, TurnBudget } from "@kvs/env";
-import { SUBJECT_SHARE, SubjectTurns, groupOfOwner, subjectOwner } from "@kvs/env/internal";
+import {
+  type Environment,
+  MemoryBudget,
+  SUBJECT_SHARE,
+  SubjectTurns,
+  TurnBudget,
+  groupOfOwner,
+  subjectOwner,
+} from "@kvs/env/internal";
 import {
   type Batches,
   type BeginOptions,
@@ -24,7 +31,7 @@ import {
   REQUEST_FORMATS,
   type RequestContext,
   type ShareOwned,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type Caller, type Guard } from "../base/guard.ts";
 import { withTurnOwner } from "../tenants/turn-sharing.ts";

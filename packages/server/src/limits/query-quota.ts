@@ -1,5 +1,4 @@
-import { KvsError, type MemoryBudget } from "@kvs/env";
-import { SUBJECT_SHARE } from "@kvs/env/internal";
+import { KvsError, type MemoryBudget, SUBJECT_SHARE } from "@kvs/env/internal";
 import { type OwnedQuota } from "@kvs/protocol";
 import { type IdleCursors } from "./idle-cursors.ts";
 

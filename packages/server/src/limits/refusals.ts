@@ -1,5 +1,5 @@
 import { type KvsError } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import { type Counter, type Metrics } from "../base/metrics.ts";
 
 /** Whose limit it is: that of a user, key or JWT's subject, that of an address, or that of a tenant. */

@@ -8,7 +8,7 @@
  * 5. A subject runs only a few queries at once, and its others wait. Taking turns is not enough: work
  *    that has waited for a page or a lock may get another's owner, and then queues behind all its tasks.
  */
-import { encodeBase64 } from "@kvs/codec";
+import { encodeBase64 } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   CancelSource,
@@ -19,7 +19,7 @@ import {
   eitherSignal,
   isKvsError,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Batches,
   type BeginOptions,
@@ -39,7 +39,7 @@ import {
   isLive,
   polledQueries,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { useOf } from "../accounts/tenancy.ts";
 import { type Guard } from "../base/guard.ts";
 import { Operation } from "../operations/operation.ts";

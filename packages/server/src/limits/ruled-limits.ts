@@ -1,4 +1,4 @@
-import { KnownOptions, checkInteger } from "@kvs/protocol";
+import { KnownOptions, checkInteger } from "@kvs/protocol/internal";
 
 /** What each user, API key or subject of a JWT with the access `ruled` may use of a node. 0 is no limit. */
 export interface RuledLimits {

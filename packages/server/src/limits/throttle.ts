@@ -16,7 +16,7 @@
  * because a count for the whole cluster would cost a message between nodes for each request.
  */
 import { CancelSource, type Clock, sleep } from "@kvs/env";
-import { CURSOR_BATCH_BYTES, type CallerLimits, type RequestKind } from "@kvs/protocol";
+import { CURSOR_BATCH_BYTES, type CallerLimits, type RequestKind } from "@kvs/protocol/internal";
 import { type Usage } from "../base/usage.ts";
 import { type Meter } from "../tenants/meters.ts";
 import { type Owner } from "./owners.ts";

@@ -10,7 +10,7 @@
  * 4. The counts are in memory. They outlast a caller's connections, but not the node's process.
  */
 import { type CancelSignal, type Clock, type KvsError, isKvsError, sleep } from "@kvs/env";
-import { type Principal, protocolError } from "@kvs/protocol";
+import { type Principal, protocolError } from "@kvs/protocol/internal";
 import { Bucket } from "../base/usage.ts";
 import { type RuledLimits } from "./ruled-limits.ts";
 

@@ -17,7 +17,7 @@ import {
   type Login,
   type Principal,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { plainAddress } from "../base/networks.ts";
 import { NOBODY, type Origin, principalOf } from "./login-log.ts";
 import { TOKEN_MS } from "./login-token.ts";

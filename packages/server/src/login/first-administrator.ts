@@ -4,9 +4,14 @@
  *
  * Only the leader acts. A follower could not create the account, and may only seem to have none because it lags.
  */
-import { decodeBase64, encodeUtf8, toHex } from "@kvs/codec";
-import { type Environment, hashesOf, isKvsError } from "@kvs/env";
-import { type ScramVerifier, type Setup, protocolError, scramVerifier } from "@kvs/protocol";
+import { decodeBase64, encodeUtf8, toHex } from "@kvs/codec/internal";
+import { type Environment, hashesOf, isKvsError } from "@kvs/env/internal";
+import {
+  type ScramVerifier,
+  type Setup,
+  protocolError,
+  scramVerifier,
+} from "@kvs/protocol/internal";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type LoginOptions } from "./login-options.ts";
 

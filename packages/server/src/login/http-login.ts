@@ -1,6 +1,6 @@
-import { decodeBase64, decodeUtf8, isUtf8 } from "@kvs/codec";
+import { decodeBase64, decodeUtf8, isUtf8 } from "@kvs/codec/internal";
 import { type HttpRequest, type KvsError, isKvsError } from "@kvs/env";
-import { type Principal, protocolError } from "@kvs/protocol";
+import { type Principal, protocolError } from "@kvs/protocol/internal";
 import { plainAddress } from "../base/networks.ts";
 import { hasProxyHeader } from "../base/proxy-headers.ts";
 import { HTTP_TOKEN_PREFIX } from "./http-tokens.ts";

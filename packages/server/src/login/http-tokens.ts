@@ -8,8 +8,8 @@
  * 3. A logout is stored with the accounts (accounts/logouts.ts). Each node that is told of a logout also remembers it in
  *    memory, so that it applies at once, and also while it cannot be stored, as on a standby or without a leader.
  */
-import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, hashesOf } from "@kvs/env";
+import { encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, hashesOf } from "@kvs/env/internal";
 import { type Principal } from "@kvs/protocol";
 import {
   type Logouts,

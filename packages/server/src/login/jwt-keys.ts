@@ -1,6 +1,6 @@
-import { decodeBase64 } from "@kvs/codec";
+import { decodeBase64 } from "@kvs/codec/internal";
 import { type KvsError } from "@kvs/env";
-import { badArgument } from "@kvs/protocol";
+import { badArgument } from "@kvs/protocol/internal";
 import { type JWK, type JWSHeaderParameters, createLocalJWKSet, errors, importSPKI } from "jose";
 import * as z from "zod/mini";
 

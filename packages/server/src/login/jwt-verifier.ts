@@ -6,9 +6,15 @@
  * 3. While there are none, a JWT waits for the next reading, which is at most a second away. An issuer often starts after its database.
  * 4. The time is the environment's.
  */
-import { decodeBase64, decodeUtf8, toDate } from "@kvs/codec";
-import { AssertionFailure, type Environment, type KvsError, isKvsError, sleep } from "@kvs/env";
-import { type Claims, badArgument, protocolError } from "@kvs/protocol";
+import { decodeBase64, decodeUtf8, toDate } from "@kvs/codec/internal";
+import {
+  AssertionFailure,
+  type Environment,
+  type KvsError,
+  isKvsError,
+  sleep,
+} from "@kvs/env/internal";
+import { type Claims, badArgument, protocolError } from "@kvs/protocol/internal";
 import {
   type JWTPayload,
   type JWTVerifyOptions,

@@ -1,4 +1,4 @@
-import { KnownOptions, badArgument, checkDatabaseName, checkInteger } from "@kvs/protocol";
+import { KnownOptions, badArgument, checkDatabaseName, checkInteger } from "@kvs/protocol/internal";
 
 /** When clients must prove who they are, and what the server accepts beside the accounts of its cluster. */
 export interface LoginOptions {

@@ -10,7 +10,7 @@
  *    a token that counts.
  * 3. Who has a token and no such copy cannot unseal the client key. A stamp has one client key, so no mask covers two.
  */
-import { decodeBase64, decodeUtf8, encodeBase64, encodeUtf8 } from "@kvs/codec";
+import { decodeBase64, decodeUtf8, encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
 import { type Hashes } from "@kvs/env";
 
 /** Longer than an election and the reconnects after it; short enough that a stolen token is soon of no use. */

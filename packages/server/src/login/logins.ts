@@ -7,7 +7,7 @@
  * 3. Wrong credentials are refused even where none are needed.
  * 4. Every refusal is counted and logged here. The listener logs a success, once it knows what came of it.
  */
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import {
   type Connection,
   type Environment,
@@ -15,7 +15,7 @@ import {
   hashesOf,
   isKvsError,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Claims,
   type ClusterStatus,
@@ -30,7 +30,7 @@ import {
   parseApiKey,
   protocolError,
   scramNonce,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
 import { evaluateLogout, isLoggedOut } from "../accounts/logouts.ts";
 import { grantsOf, isRuled } from "../accounts/rights.ts";

@@ -1,6 +1,6 @@
-import { encodeBase64, encodeUtf8 } from "@kvs/codec";
+import { encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
 import { type Hashes, type Random } from "@kvs/env";
-import { type ScramVerifier, protocolError, saltPassword, scramKeys } from "@kvs/protocol";
+import { type ScramVerifier, protocolError, saltPassword, scramKeys } from "@kvs/protocol/internal";
 
 /** Passwords that wait for their slow hash: about half a second of one thread. */
 const WAITING_MAX = 16;

@@ -7,7 +7,7 @@ import {
   type JoinToken,
   type TakenBackup,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type StoreStats } from "@kvs/txn";
 import type { NodeBackupStatus } from "../backup/node-backup.ts";
 import type { CommitStreamServer } from "../follow/commit-stream-server.ts";

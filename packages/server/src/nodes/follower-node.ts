@@ -8,7 +8,7 @@ import {
   type TransactionFigures,
   checkDatabaseName,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Store } from "@kvs/txn";
 import { type Accounts } from "../accounts/account-view.ts";
 import { CommitStreamServer } from "../follow/commit-stream-server.ts";

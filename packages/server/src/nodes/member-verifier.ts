@@ -1,4 +1,4 @@
-import { type LeaderHint, notLeader } from "@kvs/protocol";
+import { type LeaderHint, notLeader } from "@kvs/protocol/internal";
 import { type CommitStreamServer } from "../follow/commit-stream-server.ts";
 import { type NodeIntegrity } from "../follow/node-integrity.ts";
 import { type ReplicaService } from "../replicas/replica-service.ts";

@@ -18,7 +18,7 @@ import {
   type DatabaseExecutor,
   type RequestContext,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type NodeBackupStatus } from "../backup/node-backup.ts";
 import { type FollowerStatus } from "../follow/stream-follower.ts";
 import { type SiteControl, answerStandby, isStandbyRequest } from "../standby/site-control.ts";

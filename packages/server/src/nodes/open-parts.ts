@@ -5,14 +5,14 @@ import {
   type MemoryBudget,
   assert,
   isKvsError,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type AcrossParty,
   type CompactionResult,
   type NodeRecord,
   type NodeLocation,
 } from "@kvs/protocol";
-import { removeStandaloneNote } from "@kvs/query/engine";
+import { removeStandaloneNote } from "@kvs/query/engine/internal";
 import {
   DiskSnapshotStore,
   type GroupOptions,
@@ -23,7 +23,7 @@ import {
   type RaftSettings,
 } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
-import { BATCH_BYTES_MAX, type StoreOptions, storePaths } from "@kvs/txn";
+import { BATCH_BYTES_MAX, type StoreOptions, storePaths } from "@kvs/txn/internal";
 import { MissingTarget } from "../backup/missing-target.ts";
 import type { NodeBackup, NodeBackupDependencies, StartBackup } from "../backup/node-backup.ts";
 import { type StreamHold } from "../follow/stream-hold.ts";

@@ -1,5 +1,5 @@
-import { newestFormat } from "@kvs/codec";
-import { type Environment, type KvsError, assert, sleep } from "@kvs/env";
+import { newestFormat } from "@kvs/codec/internal";
+import { type Environment, type KvsError, assert, sleep } from "@kvs/env/internal";
 import {
   type ClusterStatus,
   type DatabaseProvider,
@@ -11,8 +11,8 @@ import {
   type TransactionFigures,
   checkNodeName,
   protocolError,
-} from "@kvs/protocol";
-import { type Store, storePaths } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { type Store, storePaths } from "@kvs/txn/internal";
 import { type Accounts } from "../accounts/account-view.ts";
 import { serverError } from "../base/server-error.ts";
 import { type CommitStreamServer } from "../follow/commit-stream-server.ts";

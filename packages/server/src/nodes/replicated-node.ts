@@ -14,8 +14,8 @@ import {
   checkDatabaseName,
   notLeader,
   protocolError,
-} from "@kvs/protocol";
-import { LongWorkSteps, noteStandalone } from "@kvs/query/engine";
+} from "@kvs/protocol/internal";
+import { LongWorkSteps, noteStandalone } from "@kvs/query/engine/internal";
 import { type RaftNode } from "@kvs/raft";
 import { type Store } from "@kvs/txn";
 import { type Accounts } from "../accounts/account-view.ts";

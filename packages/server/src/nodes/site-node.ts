@@ -1,7 +1,7 @@
-import { type Environment, assert, isKvsError, within } from "@kvs/env";
+import { type Environment, assert, isKvsError, within } from "@kvs/env/internal";
 import { type ClusterStatus, type NodeRecord } from "@kvs/protocol";
-import { removeStandaloneNote } from "@kvs/query/engine";
-import { makeDirectory, removeTree, storePaths } from "@kvs/txn";
+import { removeStandaloneNote } from "@kvs/query/engine/internal";
+import { makeDirectory, removeTree, storePaths } from "@kvs/txn/internal";
 import { addressOf } from "../replication/cluster-options.ts";
 import { founder, knownNode } from "../replication/membership/identify.ts";
 import { NodeFile } from "../replication/membership/node-file.ts";

@@ -1,6 +1,6 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type HttpRequest, type HttpResponse, type KvsError } from "@kvs/env";
-import { type ClusterStatus, clusterStatusDocument, retryAfterMsOf } from "@kvs/protocol";
+import { type ClusterStatus, clusterStatusDocument, retryAfterMsOf } from "@kvs/protocol/internal";
 import { type HttpOperation } from "../login/http-login.ts";
 import { type HealthReport } from "./health.ts";
 

@@ -6,7 +6,7 @@
  * 3. The pause after a count grows with the time that the count took.
  */
 import { type Clock, isKvsError } from "@kvs/env";
-import { type Database, QUEUE_PREFIX, type QueueStats } from "@kvs/protocol";
+import { type Database, QUEUE_PREFIX, type QueueStats } from "@kvs/protocol/internal";
 import { type Accounts } from "../accounts/account-view.ts";
 import { IDLE_SERVICE, type Service } from "../base/service.ts";
 

@@ -6,7 +6,7 @@ import {
   REQUEST_KINDS,
   type RequestKind,
   type TransactionFigures,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Counter, type Histogram, Metrics, type Series } from "../base/metrics.ts";
 import { type NodeRole } from "../nodes/node-role.ts";
 import { addStorageMetrics } from "./storage-metrics.ts";

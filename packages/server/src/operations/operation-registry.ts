@@ -9,13 +9,13 @@
  * 4. Ids begin at a number that depends on the node and its start. An id that is taken to another node, or kept over a
  *    restart, is then very unlikely to name another operation.
  */
-import { type Clock, FreshSet, type KvsError } from "@kvs/env";
+import { type Clock, FreshSet, type KvsError } from "@kvs/env/internal";
 import {
   type DatabaseProvider,
   type HostedLockWait,
   type Principal,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Caller } from "../base/guard.ts";
 import { Operation, type OperationFacts } from "./operation.ts";
 import { ScanQueues } from "./scan-queue.ts";

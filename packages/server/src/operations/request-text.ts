@@ -1,5 +1,11 @@
 /** Requests as short texts for people: once with their values, and once as their shape. */
-import { type AnyDocument, decodeDocument, entriesOf, isDocument, toJson } from "@kvs/codec";
+import {
+  type AnyDocument,
+  decodeDocument,
+  entriesOf,
+  isDocument,
+  toJson,
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { type DataRequest, Encoded, type FindQuery, type Modification } from "@kvs/protocol";
 

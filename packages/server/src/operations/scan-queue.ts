@@ -16,8 +16,7 @@
  *
  * Rules 3 and 4 are known as adaptive LIFO.
  */
-import { type Clock, TurnBudget, assert, isKvsError } from "@kvs/env";
-import { groupOfOwner } from "@kvs/env/internal";
+import { type Clock, TurnBudget, assert, groupOfOwner, isKvsError } from "@kvs/env/internal";
 import { type RequestContext } from "@kvs/protocol";
 
 /** Several slots let scans overlap their disk reads. */

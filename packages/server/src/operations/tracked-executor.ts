@@ -1,5 +1,5 @@
 /** Registers the requests, cursors and transactions of one caller, and gives each the signal by which it is killed. */
-import { type KvsError, eitherSignal, isKvsError, throwIfCanceled } from "@kvs/env";
+import { type KvsError, eitherSignal, isKvsError, throwIfCanceled } from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
@@ -17,7 +17,7 @@ import {
   type TransactionExecutor,
   type UsageKind,
   isPoll,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Caller } from "../base/guard.ts";
 import { Operation, type OperationFacts, type Subject } from "./operation.ts";
 import { type OperationRegistry } from "./operation-registry.ts";

@@ -5,13 +5,13 @@
  *
  * A put has no operation. It can wait only for a lock, so it is found among the lock waits.
  */
-import { type Clock, type KvsError, type Timer, scheduleUpkeep } from "@kvs/env";
+import { type Clock, type KvsError, type Timer, scheduleUpkeep } from "@kvs/env/internal";
 import {
   type DataRequest,
   type HostedLockWait,
   type RequestType,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Operation } from "./operation.ts";
 
 /** A deadline within this time after a sweep may precede the next sweep, and needs the timer. */

@@ -6,8 +6,8 @@ import {
   type Timer,
   isKvsError,
   withoutCode,
-} from "@kvs/env";
-import { type ClusterStatus, parseClusterStatus, protocolError } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { type ClusterStatus, parseClusterStatus, protocolError } from "@kvs/protocol/internal";
 import { REPLICA_PATH } from "../calls/node-calls.ts";
 import {
   type AssignedSource,

@@ -1,5 +1,5 @@
 import { type Environment, Mutex, isKvsError } from "@kvs/env";
-import { type HostedDatabase, checkNodeName, protocolError } from "@kvs/protocol";
+import { type HostedDatabase, checkNodeName, protocolError } from "@kvs/protocol/internal";
 import { parseAddress } from "../replication/cluster-options.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { checkLocation } from "../replication/membership/location.ts";

@@ -1,11 +1,17 @@
-import { type Connection, type Environment, type Timer, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type Connection,
+  type Environment,
+  type Timer,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env/internal";
 import {
   type ClusterStatus,
   type ReadReplicaStatus,
   clusterStatusDocument,
   leaderAddressOf,
   notLeader,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type JoinGuard } from "../base/peer-listener.ts";
 import { type MemberService } from "../replication/membership/member-service.ts";
 import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";

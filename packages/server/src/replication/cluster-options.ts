@@ -1,4 +1,4 @@
-import { closestName } from "@kvs/env";
+import { closestName } from "@kvs/env/internal";
 import { serverError } from "../base/server-error.ts";
 
 /** The cluster that a node belongs to, as it is told when it starts. */

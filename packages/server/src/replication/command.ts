@@ -4,11 +4,11 @@ import {
   SHORT_LIVED_SLAB_BYTES,
   varintLength,
   writeVarint,
-} from "@kvs/codec";
-import { assert } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { type NumberedWrite } from "@kvs/protocol";
 import { type Term } from "@kvs/raft";
-import { type Timestamp, takeHeadroom } from "@kvs/txn";
+import { type Timestamp, takeHeadroom } from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
 
 /** The term in which a command was evaluated, and the version that it writes. */

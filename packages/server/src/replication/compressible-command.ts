@@ -1,6 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { type DatabaseEngine } from "@kvs/query/engine";
-import { BatchReader, MAIN_TREE } from "@kvs/txn";
+import { BatchReader, MAIN_TREE } from "@kvs/txn/internal";
 import { decodeCommand } from "./command.ts";
 import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
 

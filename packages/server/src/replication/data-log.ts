@@ -1,6 +1,6 @@
-import { CopyOnWriteDisk, type Environment, isKvsError } from "@kvs/env";
+import { CopyOnWriteDisk, type Environment, isKvsError } from "@kvs/env/internal";
 import { type NodeRecord } from "@kvs/protocol";
-import { isStandalone, noteStandalone } from "@kvs/query/engine";
+import { isStandalone, noteStandalone } from "@kvs/query/engine/internal";
 import { type LogIndex } from "@kvs/raft";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import {
@@ -9,7 +9,7 @@ import {
   type Store,
   type StoreOptions,
   smallestSegmentBytes,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { NodeFile } from "./membership/node-file.ts";
 import { type StoreMachine } from "./store-machine.ts";
 

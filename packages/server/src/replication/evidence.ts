@@ -1,6 +1,12 @@
-import { CopyOnWriteDisk, type Environment, isKvsError } from "@kvs/env";
-import { Store, type StoreOptions, makeDirectory, removeTree, storePaths } from "@kvs/txn";
-import { isFullyEncrypted } from "@kvs/txn/internal";
+import { CopyOnWriteDisk, type Environment, isKvsError } from "@kvs/env/internal";
+import {
+  Store,
+  type StoreOptions,
+  isFullyEncrypted,
+  makeDirectory,
+  removeTree,
+  storePaths,
+} from "@kvs/txn/internal";
 import { TIMELINES_FILE } from "../timelines/timelines-file.ts";
 import { type NodeFile } from "./membership/node-file.ts";
 

@@ -1,5 +1,5 @@
-import { assert } from "@kvs/env";
-import { type NodeRecord, protocolError } from "@kvs/protocol";
+import { assert } from "@kvs/env/internal";
+import { type NodeRecord, protocolError } from "@kvs/protocol/internal";
 import { type FollowedKey } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
 import { type History, supersedes } from "../timelines/history.ts";

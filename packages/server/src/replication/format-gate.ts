@@ -1,8 +1,7 @@
-import { FIRST_FORMAT, newestFormat } from "@kvs/codec";
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
-import { type Environment, Mutex, ignoreFailure, isKvsError, sleep } from "@kvs/env";
-import { type NodeRecord, notLeader, protocolError } from "@kvs/protocol";
-import { type NodeId, type RaftNode, membersOf } from "@kvs/raft";
+import { BASELINE_FORMAT, FIRST_FORMAT, newestFormat } from "@kvs/codec/internal";
+import { type Environment, Mutex, ignoreFailure, isKvsError, sleep } from "@kvs/env/internal";
+import { type NodeRecord, notLeader, protocolError } from "@kvs/protocol/internal";
+import { type NodeId, type RaftNode, membersOf } from "@kvs/raft/internal";
 import { isOnlyReading } from "@kvs/txn/internal";
 import { type Fence } from "./fence.ts";
 import { type MembershipStore } from "./membership/membership-store.ts";

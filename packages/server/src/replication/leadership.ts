@@ -1,6 +1,6 @@
 import { type Environment, type KvsError, isKvsError, sleep } from "@kvs/env";
 import { DatabaseEngine, type EngineDependencies } from "@kvs/query/engine";
-import { type LeaderHint, notLeader } from "@kvs/protocol";
+import { type LeaderHint, notLeader } from "@kvs/protocol/internal";
 import { type NodeId, type RaftNode, type Term } from "@kvs/raft";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence } from "./fence.ts";

@@ -9,11 +9,18 @@
  * 3. The leader was told to `compact`, and has written a row of the membership store that asks all nodes to do the
  *    same.
  */
-import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep, sleep } from "@kvs/env";
+import {
+  type Environment,
+  Mutex,
+  type Timer,
+  isKvsError,
+  scheduleUpkeep,
+  sleep,
+} from "@kvs/env/internal";
 import { type CompactionResult } from "@kvs/protocol";
 import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
-import { IdleLog, RECLAIM_LOOK_MS, preferredSegmentBytes } from "@kvs/txn";
+import { IdleLog, RECLAIM_LOOK_MS, preferredSegmentBytes } from "@kvs/txn/internal";
 import { type MembershipStore } from "./membership/membership-store.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./membership/roster.ts";

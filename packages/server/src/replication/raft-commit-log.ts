@@ -5,9 +5,9 @@ import {
   HybridClock,
   type ReplicatedCommitLog,
   type Timestamp,
-} from "@kvs/txn";
-import { type Clock, type Span, assert, isKvsError } from "@kvs/env";
-import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
+} from "@kvs/txn/internal";
+import { type Clock, type Span, assert, isKvsError } from "@kvs/env/internal";
+import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol/internal";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";

@@ -1,4 +1,4 @@
-import { newestFormat } from "@kvs/codec";
+import { newestFormat } from "@kvs/codec/internal";
 import { type Environment } from "@kvs/env";
 
 /** A stream reader asks its source once a second, and reconnects within a few. */

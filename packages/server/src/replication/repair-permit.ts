@@ -1,5 +1,5 @@
-import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, hashesOf } from "@kvs/env";
+import { encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, hashesOf } from "@kvs/env/internal";
 import { type ClusterRows } from "./cluster-rows.ts";
 
 /** The row of the cluster's database that names the node under repair. Format: docs/formats/quarantine.md. */

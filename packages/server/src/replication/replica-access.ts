@@ -1,14 +1,18 @@
 import { type Environment, type Timer, TurnBudget, isKvsError } from "@kvs/env";
-import { DatabaseEngine, type EngineDependencies, engineDependenciesOf } from "@kvs/query/engine";
+import {
+  DatabaseEngine,
+  type EngineDependencies,
+  engineDependenciesOf,
+} from "@kvs/query/engine/internal";
 import {
   type Freshness,
   type LocalReplica,
   type NumberedWrite,
   type RawEntry,
   notLeader,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type RaftNode, readByLease } from "@kvs/raft";
-import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence, fenced } from "./fence.ts";
 import { type PeerGate } from "./membership/founding.ts";

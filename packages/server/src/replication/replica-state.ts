@@ -1,6 +1,13 @@
-import { type Environment, KvsError, assert, isKvsError, sleep } from "@kvs/env";
-import { Store, type StoreOptions, removeTree, restoreCopy, storePaths } from "@kvs/txn";
-import { baselineFormat, isOnlyReading } from "@kvs/txn/internal";
+import { type Environment, KvsError, assert, isKvsError, sleep } from "@kvs/env/internal";
+import {
+  Store,
+  type StoreOptions,
+  baselineFormat,
+  isOnlyReading,
+  removeTree,
+  restoreCopy,
+  storePaths,
+} from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
 import {
   TIMELINES_FILE,

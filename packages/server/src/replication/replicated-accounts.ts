@@ -1,4 +1,4 @@
-import { FIRST_FORMAT } from "@kvs/codec";
+import { FIRST_FORMAT } from "@kvs/codec/internal";
 import { type Environment, Mutex, TurnBudget } from "@kvs/env";
 import {
   type AccountChange,
@@ -11,8 +11,8 @@ import {
   checkAccountChange,
   normalAccountName,
   protocolError,
-} from "@kvs/protocol";
-import { type DatabaseEngine, type FollowedKey, KeyFollower } from "@kvs/query/engine";
+} from "@kvs/protocol/internal";
+import { type DatabaseEngine, type FollowedKey, KeyFollower } from "@kvs/query/engine/internal";
 import { type NodeId } from "@kvs/raft";
 import { type Store } from "@kvs/txn";
 import { AccountRows } from "../accounts/account-rows.ts";

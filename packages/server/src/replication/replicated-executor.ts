@@ -5,9 +5,8 @@ import {
   MemberWalk,
   SHORT_LIVED_SLAB_BYTES,
   toExact,
-} from "@kvs/codec";
-import { type TurnBudget } from "@kvs/env";
-import { KvsError, isKvsError, withoutCode } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { KvsError, type TurnBudget, isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   type AnswerTo,
   type Answers,
@@ -29,7 +28,7 @@ import {
   notLeader,
   isLive,
   polledQueries,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import { CLUSTER_DATABASE } from "./membership/membership-store.ts";

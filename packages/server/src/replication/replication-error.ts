@@ -1,5 +1,5 @@
 import { KvsError, isKvsError } from "@kvs/env";
-import { type LeaderHint, notLeader, protocolError } from "@kvs/protocol";
+import { type LeaderHint, notLeader, protocolError } from "@kvs/protocol/internal";
 import { serverError } from "../base/server-error.ts";
 
 /** Raft errors after which nothing has happened, so the client may retry here or on another node. */

@@ -10,7 +10,7 @@
  *
  * Format: docs/formats/quarantine.md.
  */
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import {
   type Environment,
   KvsError,
@@ -19,9 +19,9 @@ import {
   isKvsError,
   readFullyAt,
   withoutCode,
-} from "@kvs/env";
-import { type LeaderHint, notLeader, protocolError } from "@kvs/protocol";
-import { type Store, isStoreDamage, removeTree, replaceFile } from "@kvs/txn";
+} from "@kvs/env/internal";
+import { type LeaderHint, notLeader, protocolError } from "@kvs/protocol/internal";
+import { type Store, isStoreDamage, removeTree, replaceFile } from "@kvs/txn/internal";
 import { type NodeFile } from "./membership/node-file.ts";
 
 const QUARANTINE_FILE = "quarantine";

@@ -1,4 +1,4 @@
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import {
   type Clock,
   type Environment,
@@ -8,15 +8,15 @@ import {
   assert,
   isKvsError,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type EntryBatch,
   type SnapshotStream,
   type LogPoint,
   type StateMachine,
   countOf,
-} from "@kvs/raft";
-import { type Timestamp, timestampFromMs } from "@kvs/txn";
+} from "@kvs/raft/internal";
+import { type Timestamp, timestampFromMs } from "@kvs/txn/internal";
 import { type Command, decodeCommand } from "./command.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type SessionFile, SessionTable } from "./sessions/session-table.ts";

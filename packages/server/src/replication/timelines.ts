@@ -1,6 +1,10 @@
 import { type Environment, Mutex, isKvsError } from "@kvs/env";
-import { notLeader } from "@kvs/protocol";
-import { type DatabaseEngine, type EngineDependencies, takeProgramFork } from "@kvs/query/engine";
+import { notLeader } from "@kvs/protocol/internal";
+import {
+  type DatabaseEngine,
+  type EngineDependencies,
+  takeProgramFork,
+} from "@kvs/query/engine/internal";
 import { type Timestamp } from "@kvs/txn";
 import {
   type History,

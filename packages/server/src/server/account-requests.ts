@@ -10,7 +10,7 @@ import {
   type RequestOf,
   protocolError,
   requireUnderRules,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { BUILT_IN_ROLES } from "../accounts/rights.ts";

@@ -1,4 +1,4 @@
-import { type CompressionMethod, type MemoryBudget, assert } from "@kvs/env";
+import { type CompressionMethod, type MemoryBudget, assert } from "@kvs/env/internal";
 import {
   type Authorize,
   type CallerLimits,
@@ -7,7 +7,7 @@ import {
   DEFAULT_PORT,
   KnownOptions,
   type ProgramDiagnostics,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type AuditOptions } from "../audit/audit-log.ts";
 import { isLoopback } from "../base/is-loopback.ts";
 import { type MetricFamily } from "../base/metrics.ts";

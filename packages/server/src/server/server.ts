@@ -10,14 +10,14 @@ import {
   TurnBudget,
   assert,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type GatewayHost,
   HELLO_BYTES_MAX,
   TracedExecutor,
   WIRE_PATH,
   authorized,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { auditGuard } from "../audit/audit-guard.ts";

@@ -1,4 +1,4 @@
-import { type Environment, assert, within } from "@kvs/env";
+import { type Environment, assert, within } from "@kvs/env/internal";
 import { type PeerRequest } from "../calls/site-messages.ts";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";

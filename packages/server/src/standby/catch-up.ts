@@ -1,4 +1,4 @@
-import { CancelSource, type Environment, type Timer, withoutCode } from "@kvs/env";
+import { CancelSource, type Environment, type Timer, withoutCode } from "@kvs/env/internal";
 import { type CatchUpProgress } from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { type CopyProgress } from "../follow/puller.ts";

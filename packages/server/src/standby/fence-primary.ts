@@ -7,7 +7,7 @@ import {
   isKvsError,
   sleep,
 } from "@kvs/env";
-import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { type PeerState } from "../calls/site-messages.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { FENCE_KEY, fenceIn } from "../replication/fence.ts";

@@ -1,4 +1,10 @@
-import { type Environment, type KvsError, isKvsError, within, withoutCode } from "@kvs/env";
+import {
+  type Environment,
+  type KvsError,
+  isKvsError,
+  within,
+  withoutCode,
+} from "@kvs/env/internal";
 import {
   type AnswerTo,
   type RequestOf,

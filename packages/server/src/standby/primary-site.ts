@@ -9,7 +9,7 @@ import {
   type PromotionResult,
   type StandbyStatus,
   notLeader,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type RaftNode } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";

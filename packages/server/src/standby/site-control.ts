@@ -6,7 +6,7 @@ import {
   type StandbyRequest,
   type StandbyStatus,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 
 /**

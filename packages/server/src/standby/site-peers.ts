@@ -2,7 +2,7 @@
  * Carries what the nodes of one site say to each other about its role, as the call `site` of calls/node-calls.ts. Every
  * message has the state of its sender, so news spreads by asking as well as by being asked.
  */
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, type HttpRequest, type HttpResponse, isKvsError } from "@kvs/env";
 import { type NodeRecord } from "@kvs/protocol";
 import { admit, isCall, readMessage } from "../calls/admit.ts";

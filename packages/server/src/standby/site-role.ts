@@ -1,4 +1,4 @@
-import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import { type NodeFile } from "../replication/membership/node-file.ts";
 import { FIRST_EPOCH, type NextRole } from "../timelines/site-record.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";

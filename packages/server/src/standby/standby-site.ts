@@ -11,7 +11,7 @@ import {
   assert,
   sleep,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type NodeRecord, type PromotionResult, type StandbyStatus } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { type PeerAnswer, type PeerRequest, type PeerState } from "../calls/site-messages.ts";

@@ -1,12 +1,12 @@
-import { encodeBase64, toHex } from "@kvs/codec";
-import { type Environment, type KvsError, assert, hashesOf, quote } from "@kvs/env";
+import { encodeBase64, toHex } from "@kvs/codec/internal";
+import { type Environment, type KvsError, assert, hashesOf, quote } from "@kvs/env/internal";
 import {
   type BatchOperation,
   type TenantChange,
   type TenantQuotas,
   protocolError,
   unknownTenant,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { accountKey } from "../accounts/account-rows.ts";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
 import { newStamp } from "../accounts/evaluate-change.ts";

@@ -7,8 +7,8 @@
  * 2. The tenant is measured again when that bound reaches the quota. Only a measurement refuses a part.
  * 3. Between two measurements the node writes a fixed share of the quota, which bounds their cost for a tenant that is almost full.
  */
-import { type KvsError, quote } from "@kvs/env";
-import { type DataRequest, type StorageQuota, protocolError } from "@kvs/protocol";
+import { type KvsError, quote } from "@kvs/env/internal";
+import { type DataRequest, type StorageQuota, protocolError } from "@kvs/protocol/internal";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";

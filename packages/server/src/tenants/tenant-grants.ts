@@ -2,8 +2,13 @@
  * The permissions that name a tenant's database, as `read@acme` does, but are held by accounts that are not bound to the
  * tenant. They refer to a name, so they must not outlast the tenant: its successor could be another customer.
  */
-import { quote } from "@kvs/env";
-import { type BatchOperation, type Grant, protocolError, splitHeldRole } from "@kvs/protocol";
+import { quote } from "@kvs/env/internal";
+import {
+  type BatchOperation,
+  type Grant,
+  protocolError,
+  splitHeldRole,
+} from "@kvs/protocol/internal";
 import { accountKey } from "../accounts/account-rows.ts";
 import { type Accounts, type KeyAccount, type UserAccount } from "../accounts/account-view.ts";
 

@@ -8,7 +8,7 @@
  * 4. It lets a tenant have only a part of the transactions that a store can hold open.
  * 5. It names the tenant as the owner of each request and each step of a cursor, so that long work takes turns by tenant.
  */
-import { type KvsError, isKvsError, quote } from "@kvs/env";
+import { type KvsError, isKvsError, quote } from "@kvs/env/internal";
 import {
   type Batches,
   type BeginOptions,
@@ -23,7 +23,7 @@ import {
   type TransactionExecutor,
   protocolError,
   type PolledQuery,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Accounts } from "../accounts/account-view.ts";
 import { useOf } from "../accounts/tenancy.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";

@@ -24,7 +24,7 @@
  * `endRestore` gives it its state back. Rule 2 holds for it too, and nobody can resume a tenant that has a part of its data.
  */
 import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
-import { type Environment, type KvsError, assert, quote } from "@kvs/env";
+import { type Environment, type KvsError, assert, quote } from "@kvs/env/internal";
 import {
   type BatchOperation,
   type Grant,
@@ -36,7 +36,7 @@ import {
   protocolError,
   splitHeldRole,
   unknownTenant,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import * as z from "zod/mini";
 import { GRANTS, KEY, USER, accountKey } from "../accounts/account-rows.ts";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";

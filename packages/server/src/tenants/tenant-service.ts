@@ -20,7 +20,7 @@ import {
   TurnBudget,
   assert,
   quote,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Batches,
   type DataRequest,
@@ -35,7 +35,7 @@ import {
   type TenantDescription,
   checkTenantChange,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type TenantRecord, byteHoursAt, stateOf } from "../accounts/tenant-rows.ts";

@@ -9,7 +9,7 @@
  * 3. A report is signed with the key of the login tokens, which only nodes with the cluster's data have. Certificates would
  *    not do, since a cluster may run without TLS.
  */
-import { toHex } from "@kvs/codec";
+import { toHex } from "@kvs/codec/internal";
 import {
   type Environment,
   type HttpRequest,
@@ -17,7 +17,7 @@ import {
   assert,
   isKvsError,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type BatchOperation } from "@kvs/protocol";
 import { type Accounts } from "../accounts/account-view.ts";
 import { tenantKey } from "../accounts/tenant-rows.ts";

@@ -1,7 +1,11 @@
 import { type Environment, MemoryDisk, sleep } from "@kvs/env";
 import { type DatabaseProvider } from "@kvs/protocol";
-import { DatabaseEngine, type LocalDatabase, engineDependenciesOf } from "@kvs/query/engine";
-import { type CommitLog, Store, simpleCommitLog } from "@kvs/txn";
+import {
+  DatabaseEngine,
+  type LocalDatabase,
+  engineDependenciesOf,
+} from "@kvs/query/engine/internal";
+import { type CommitLog, Store, simpleCommitLog } from "@kvs/txn/internal";
 
 export { LocalDatabase as EngineDatabase } from "@kvs/query/engine";
 

@@ -12,7 +12,7 @@
  *
  * The idea is that of PostgreSQL's timeline history files. Format: docs/formats/history.md.
  */
-import { type Random, assert } from "@kvs/env";
+import { type Random, assert } from "@kvs/env/internal";
 import { type Timestamp } from "@kvs/txn";
 
 export type Timeline = {

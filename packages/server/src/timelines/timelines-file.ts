@@ -5,9 +5,9 @@
  *
  * Format: docs/formats/history.md.
  */
-import { crc32, decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec";
-import { type Environment, readFullyAt } from "@kvs/env";
-import { replaceFile } from "@kvs/txn";
+import { crc32, decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec/internal";
+import { type Environment, readFullyAt } from "@kvs/env/internal";
+import { replaceFile } from "@kvs/txn/internal";
 import * as z from "zod/mini";
 import { serverError } from "../base/server-error.ts";
 import { type History } from "./history.ts";

@@ -18,8 +18,8 @@ import {
   type PeerIdentity,
   type TlsCredentials,
   quote,
-} from "@kvs/env";
-import { KnownOptions, badArgument } from "@kvs/protocol";
+} from "@kvs/env/internal";
+import { KnownOptions, badArgument } from "@kvs/protocol/internal";
 import { serverError } from "../base/server-error.ts";
 import { nodeNameOf } from "./node-identity.ts";
 

@@ -7,7 +7,7 @@ import {
   type PeerIdentity,
   type ServerTls,
 } from "@kvs/env";
-import { type Principal, WIRE_PATH } from "@kvs/protocol";
+import { type Principal, WIRE_PATH } from "@kvs/protocol/internal";
 import { type AuditEvent, type AuditSink } from "../base/audit-sink.ts";
 import { type CheckStatus } from "../base/check-status.ts";
 import { type Metrics } from "../base/metrics.ts";

@@ -12,7 +12,7 @@
  * 5. Anybody with the role `backup` can report as a standby, so positions come from a node of the cluster if one takes part.
  */
 import { type RowDifference } from "@kvs/protocol";
-import { KEY_BYTES_MAX } from "@kvs/txn";
+import { KEY_BYTES_MAX } from "@kvs/txn/internal";
 import { confirmCopies, countIndependent, isFreshCopy } from "./fresh-copies.ts";
 import {
   type Outcome,

@@ -8,15 +8,15 @@
  * 2. A caller learns of a run, and a node of an action, only after it is committed. A leader may be the node that it stops.
  * 3. The server's sweep is the only clock. Time in which the leader stood still counts against no node.
  */
-import { toHex } from "@kvs/codec";
-import { type KvsError, Mutex, isKvsError, within } from "@kvs/env";
+import { toHex } from "@kvs/codec/internal";
+import { type KvsError, Mutex, isKvsError, within } from "@kvs/env/internal";
 import {
   type Answers,
   type RequestOf,
   type VerifyReport,
   notLeader,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Ledger, type RowChanges } from "./ledger.ts";
 import { OpenStep } from "./open-step.ts";

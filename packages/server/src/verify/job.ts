@@ -1,4 +1,4 @@
-import { fromHex, toHex } from "@kvs/codec";
+import { fromHex, toHex } from "@kvs/codec/internal";
 import {
   CancelSource,
   type Environment,
@@ -6,9 +6,15 @@ import {
   isKvsError,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
-import { checkSomeIndexes, describePosition } from "@kvs/query/engine";
-import { PAGE_BYTES, type Snapshot, type Store, digestRows, isStoreDamage } from "@kvs/txn";
+} from "@kvs/env/internal";
+import { checkSomeIndexes, describePosition } from "@kvs/query/engine/internal";
+import {
+  PAGE_BYTES,
+  type Snapshot,
+  type Store,
+  digestRows,
+  isStoreDamage,
+} from "@kvs/txn/internal";
 import { mayPass } from "../replication/store-condition.ts";
 import { type Action, LISTED_MAX, type Outcome, type Step, type Task } from "./verify-messages.ts";
 

@@ -1,6 +1,6 @@
-import { ignoreFailure } from "@kvs/env";
+import { ignoreFailure } from "@kvs/env/internal";
 import { type DatabaseEngine } from "@kvs/query/engine";
-import { replaceFile } from "@kvs/txn";
+import { replaceFile } from "@kvs/txn/internal";
 import { readSmallFile } from "../base/read-small-file.ts";
 import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 import { REPAIR_KEY } from "../replication/repair-permit.ts";

@@ -8,7 +8,7 @@
  * 2. A copy that differs is quarantined at once, if the stopped nodes stay a minority of the voters and of all copies.
  * 3. A node is released, or is the source of a repair, only if a majority has vouched for all its rows.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { PAGE_BYTES } from "@kvs/txn";
 import {
   compareRows,

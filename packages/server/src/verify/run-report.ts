@@ -1,6 +1,6 @@
 /** Turns the state of a run into the report that people read. */
 import { type VerifiedCopy, type VerifyReport } from "@kvs/protocol";
-import { indexAdvice } from "@kvs/query/engine";
+import { indexAdvice } from "@kvs/query/engine/internal";
 import { FRESH_COPY_REASON, soundCopies, votersAmong } from "./compare-rows.ts";
 import { countIndependent } from "./fresh-copies.ts";
 import { departedCopies, isRepairDue, isWrong } from "./run-plan.ts";

@@ -8,8 +8,8 @@
  *
  * The cluster id proves nothing. Where no login is needed, every caller is an administrator, and is believed.
  */
-import { encodeUtf8, toHex } from "@kvs/codec";
-import { hashesOf, ignoreFailure } from "@kvs/env";
+import { encodeUtf8, toHex } from "@kvs/codec/internal";
+import { hashesOf, ignoreFailure } from "@kvs/env/internal";
 import {
   type Answers,
   type NodeClaim,
@@ -19,7 +19,7 @@ import {
   type VerifyStatus,
   notLeader,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { NodeSource } from "../follow/node-source.ts";
 import { Coordinator } from "./coordinator.ts";
 import { Ledger } from "./ledger.ts";

@@ -1,5 +1,5 @@
 /** What a verification stores and sends. All of it is JSON, with keys and hashes in hexadecimal. Format: docs/formats/verify.md. */
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import {
   type IndexFinding,
   type RowDifference,

@@ -8,8 +8,8 @@
  * 3. A sound node outside a run sends nothing.
  * 4. A primary knows a standby only from its reports, so a standby node reports as soon as it has data that do not list it.
  */
-import { ManyFields, ignoreFailure, isKvsError, withoutCode, yieldTurn } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { ManyFields, ignoreFailure, isKvsError, withoutCode, yieldTurn } from "@kvs/env/internal";
+import { protocolError } from "@kvs/protocol/internal";
 import { type RepairResult } from "../follow/node-integrity.ts";
 import { Job } from "./job.ts";
 import { type Ledger } from "./ledger.ts";

@@ -1,4 +1,4 @@
-import { hashesOf } from "@kvs/env";
+import { hashesOf } from "@kvs/env/internal";
 import {
   type DatabaseExecutor,
   type HostedReplica,
@@ -7,7 +7,7 @@ import {
   hostedExecutor,
   notLeader,
   scramVerifier,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { Access } from "../../src/access/access.ts";
 import { type Accounts } from "../../src/accounts/account-view.ts";

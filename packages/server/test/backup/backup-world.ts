@@ -5,7 +5,7 @@ import {
   verifyBackup,
 } from "@kvs/archive/core";
 import { MemoryObjectStore, type ObjectStoreFaults } from "@kvs/archive/testing";
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, MemoryDisk, type Trace, isKvsError } from "@kvs/env";
 import { Store } from "@kvs/txn";
 import { expect } from "vitest";

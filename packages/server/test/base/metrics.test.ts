@@ -1,4 +1,4 @@
-import { REQUEST_KINDS } from "@kvs/protocol";
+import { REQUEST_KINDS } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { Metrics } from "../../src/base/metrics.ts";
 import { ServerMetrics } from "../../src/observe/server-metrics.ts";

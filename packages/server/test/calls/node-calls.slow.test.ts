@@ -2,16 +2,16 @@
  * Each call between nodes, made with its proof and without. The paths and bytes are written out here, and do not come from
  * the table, because nodes of other releases depend on them.
  */
-import { type DocumentValue, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import { type DocumentValue, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
 import {
   type ClientTls,
   type Environment,
   type HttpRequestOptions,
   hashesOf,
   isKvsError,
-} from "@kvs/env";
-import { scramVerifier } from "@kvs/protocol";
-import { simulatedCertificate } from "@kvs/sim";
+} from "@kvs/env/internal";
+import { scramVerifier } from "@kvs/protocol/internal";
+import { simulatedCertificate } from "@kvs/sim/internal";
 import { describe, expect, test } from "vitest";
 import { NODE_CALLS } from "../../src/calls/node-calls.ts";
 import { NodeSource } from "../../src/follow/node-source.ts";

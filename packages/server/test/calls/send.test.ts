@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
-import { type Environment, type HttpRequest, hashesOf } from "@kvs/env";
+import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, type HttpRequest, hashesOf } from "@kvs/env/internal";
 import { type Principal } from "@kvs/protocol";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";

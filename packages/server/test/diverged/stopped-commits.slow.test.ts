@@ -1,13 +1,13 @@
-import { crc32, toJson } from "@kvs/codec";
-import { type Disk, type Environment, type KeyProvider, readFullyAt } from "@kvs/env";
+import { crc32, toJson } from "@kvs/codec/internal";
+import { type Disk, type Environment, type KeyProvider, readFullyAt } from "@kvs/env/internal";
 import {
   type AggregateIntoRequest,
   type HostedDatabase,
   aggregateRequest,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
-import { StoppedCommits } from "../../src/entries/backup.ts";
+import { StoppedCommits } from "../../src/diverged/stopped-commits.ts";
 import { NodeSource } from "../../src/follow/node-source.ts";
 import { type ReplicatedDatabase } from "../../src/replication/replicated-database.ts";
 import { withReplicas } from "../replicas/replica-world.ts";

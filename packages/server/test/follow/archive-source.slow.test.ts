@@ -1,10 +1,15 @@
-import { BackupWriter, hashContents, openStoreSource, restoreBackup } from "@kvs/archive/core";
+import {
+  BackupWriter,
+  hashContents,
+  openStoreSource,
+  restoreBackup,
+} from "@kvs/archive/core/internal";
 import { MemoryObjectStore } from "@kvs/archive/testing";
 import { type Environment } from "@kvs/env";
-import { type OpenedStore, openEngine } from "@kvs/query/engine";
+import { type OpenedStore, openEngine } from "@kvs/query/engine/internal";
 import { type Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { archiveSource } from "../../src/entries/backup.ts";
+import { archiveSource } from "../../src/follow/archive-source.ts";
 import { StreamFollower } from "../../src/follow/stream-follower.ts";
 import { type Position } from "../../src/timelines/history.ts";
 import { withBackups } from "../backup/backup-world.ts";

@@ -1,11 +1,11 @@
-import { type Environment, type KeyProvider, hashesOf } from "@kvs/env";
+import { type Environment, type KeyProvider, hashesOf } from "@kvs/env/internal";
 import {
   type AccountChange,
   type NumberedWrite,
   hostedExecutor,
   scramVerifier,
-} from "@kvs/protocol";
-import { simulatedCertificate, simulatedCredentials } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { simulatedCertificate, simulatedCredentials } from "@kvs/sim/internal";
 import { describe, expect, it, vi } from "vitest";
 import { NodeSource } from "../../src/follow/node-source.ts";
 import { NetworkTls } from "../../src/tls/network-tls.ts";

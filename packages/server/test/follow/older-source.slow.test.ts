@@ -1,5 +1,5 @@
 import { type Environment } from "@kvs/env";
-import { openEngine } from "@kvs/query/engine";
+import { openEngine } from "@kvs/query/engine/internal";
 import { restoreCopy } from "@kvs/txn";
 import { describe, expect, it } from "vitest";
 import { type FollowWorld, withFollowers } from "./follow-world.ts";

@@ -1,4 +1,4 @@
-import { newestFormat } from "@kvs/codec";
+import { newestFormat } from "@kvs/codec/internal";
 import { type DiskCall } from "@kvs/sim";
 import { describe, expect, it } from "vitest";
 import { NodeSource } from "../../src/follow/node-source.ts";

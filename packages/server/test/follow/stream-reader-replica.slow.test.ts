@@ -1,5 +1,5 @@
-import { decodeUtf8 } from "@kvs/codec";
-import { hostedExecutor } from "@kvs/protocol";
+import { decodeUtf8 } from "@kvs/codec/internal";
+import { hostedExecutor } from "@kvs/protocol/internal";
 import { describe, expect, it, vi } from "vitest";
 import { withFollowers } from "./follow-world.ts";
 

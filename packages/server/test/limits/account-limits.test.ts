@@ -1,5 +1,10 @@
 import { type KvsError } from "@kvs/env";
-import { type CallerLimits, type Principal, RequestCode, requestKind } from "@kvs/protocol";
+import {
+  type CallerLimits,
+  type Principal,
+  RequestCode,
+  requestKind,
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type Caller } from "../../src/base/guard.ts";
 import { Metrics } from "../../src/base/metrics.ts";

@@ -5,7 +5,7 @@ import {
   type Trace,
   noTrace,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type ClusterStatus } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
 import { type AuditEvent } from "../../src/base/audit-sink.ts";

@@ -1,5 +1,5 @@
 import { type Environment, type KvsError, MemoryBudget } from "@kvs/env";
-import { type Principal, retryAfterMsOf } from "@kvs/protocol";
+import { type Principal, retryAfterMsOf } from "@kvs/protocol/internal";
 import { expect, test, vi } from "vitest";
 import { type Caller } from "../../src/base/guard.ts";
 import { Metrics } from "../../src/base/metrics.ts";

@@ -1,6 +1,6 @@
 import { MemoryBudget, createRandom } from "@kvs/env";
 import { type CursorCharge } from "@kvs/protocol";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type Caller } from "../../src/base/guard.ts";
 import { Admission } from "../../src/limits/admission.ts";

@@ -6,7 +6,7 @@ import {
   RequestCode,
   notLeader,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { Access } from "../../src/access/access.ts";
 import { Exchange, type ExchangeDependencies } from "../../src/connection/exchange.ts";

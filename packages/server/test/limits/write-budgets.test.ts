@@ -1,5 +1,5 @@
 import { type Clock } from "@kvs/env";
-import { type Principal, protocolError } from "@kvs/protocol";
+import { type Principal, protocolError } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type RuledLimits, resolveRuledLimits } from "../../src/limits/ruled-limits.ts";
 import { WriteBudgets } from "../../src/limits/write-budgets.ts";

@@ -1,5 +1,5 @@
 import { type HttpRequest } from "@kvs/env";
-import { type ClusterStatus, notLeader } from "@kvs/protocol";
+import { type ClusterStatus, notLeader } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type Accounts } from "../../src/accounts/account-view.ts";
 import { HttpLogin } from "../../src/login/http-login.ts";

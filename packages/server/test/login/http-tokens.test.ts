@@ -1,4 +1,4 @@
-import { hashesOf } from "@kvs/env";
+import { hashesOf } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
 import { HTTP_TOKEN_PREFIX, HttpTokens } from "../../src/login/http-tokens.ts";

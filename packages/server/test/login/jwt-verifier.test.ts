@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, type KvsError, type Network } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { SignJWT, UnsecuredJWT } from "jose";

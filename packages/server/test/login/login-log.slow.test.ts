@@ -1,4 +1,4 @@
-import { protocolError } from "@kvs/protocol";
+import { protocolError } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type AuditEvent } from "../../src/base/audit-sink.ts";
 import { LoginLog, NOBODY, type Origin, principalOf } from "../../src/login/login-log.ts";

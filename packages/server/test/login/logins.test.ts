@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Environment, type KvsError, hashesOf } from "@kvs/env";
+import { type Environment, type KvsError, hashesOf } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import {
   type ClusterStatus,
@@ -7,7 +7,7 @@ import {
   saltPassword,
   scramKeys,
   scramVerifier,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Accounts } from "../../src/accounts/account-view.ts";
 import { type Origin } from "../../src/login/login-log.ts";

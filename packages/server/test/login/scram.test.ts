@@ -1,8 +1,14 @@
 /** SCRAM of `@kvs/protocol`, with the real hashes that its own tests do not have. */
-import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec";
-import { createRandom, hashesOf } from "@kvs/env";
+import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
+import { createRandom, hashesOf } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { ScramClient, ScramServer, saltPassword, scramKeys, scramVerifier } from "@kvs/protocol";
+import {
+  ScramClient,
+  ScramServer,
+  saltPassword,
+  scramKeys,
+  scramVerifier,
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 
 const hashes = hashesOf(createNodeEnvironment());

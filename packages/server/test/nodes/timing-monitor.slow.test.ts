@@ -1,5 +1,5 @@
 import { createRandom, sleep as wait } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { TimingMonitor } from "../../src/nodes/timing-monitor.ts";
 import { reportHealth } from "../../src/observe/health.ts";

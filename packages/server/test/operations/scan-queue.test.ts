@@ -1,6 +1,5 @@
-import { type Clock } from "@kvs/env";
-import { subjectOwner } from "@kvs/env/internal";
-import { protocolError } from "@kvs/protocol";
+import { type Clock, subjectOwner } from "@kvs/env/internal";
+import { protocolError } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { ScanQueues, ScanTicket } from "../../src/operations/scan-queue.ts";
 

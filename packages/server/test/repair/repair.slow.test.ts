@@ -1,5 +1,5 @@
-import { CancelSource, type KeyProvider, hashesOf } from "@kvs/env";
-import { scramVerifier } from "@kvs/protocol";
+import { CancelSource, type KeyProvider, hashesOf } from "@kvs/env/internal";
+import { scramVerifier } from "@kvs/protocol/internal";
 import { openDatabase } from "@kvs/query/engine";
 import { describe, expect, test, vi } from "vitest";
 import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";

@@ -1,5 +1,5 @@
 /** Makes the store of a running node wrong, as a bug or a bad disk would. It works on every kind of node. */
-import { ByteWriter, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, encodeUtf8 } from "@kvs/codec/internal";
 import { type SimStorage } from "@kvs/sim";
 import {
   BatchReader,
@@ -10,7 +10,7 @@ import {
   type Store,
   encodeBatch,
   storePaths,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 
 export type RowFault = "drop" | "add" | "alter";
 

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { type HostedDatabase } from "@kvs/protocol";
-import { subsetsInTurn } from "@kvs/sim";
+import { subsetsInTurn } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { REPLICAS_KEY, type ReplicaList } from "../../src/replicas/replica-list.ts";

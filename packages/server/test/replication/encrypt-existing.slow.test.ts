@@ -1,7 +1,7 @@
 import { type Environment, type KeyProvider, KvsError, createRandom } from "@kvs/env";
-import { openEngine } from "@kvs/query/engine";
-import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim";
-import { Store, type StoreOptions, listKeys } from "@kvs/txn";
+import { openEngine } from "@kvs/query/engine/internal";
+import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim/internal";
+import { Store, type StoreOptions, listKeys } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { rotateLogKeys } from "../../src/replication/data-log.ts";

@@ -1,6 +1,5 @@
-import { newestFormat } from "@kvs/codec";
-import { FORMAT_25 } from "@kvs/codec/internal";
-import { KvsError, noTestHooks } from "@kvs/env";
+import { FORMAT_25, newestFormat } from "@kvs/codec/internal";
+import { KvsError, noTestHooks } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict, type SimHost } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";

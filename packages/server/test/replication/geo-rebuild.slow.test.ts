@@ -1,5 +1,5 @@
-import { type DocumentObject, decodeExact, decodeUtf8, encodeDocument } from "@kvs/codec";
-import { checkIndexes } from "@kvs/query/engine";
+import { type DocumentObject, decodeExact, decodeUtf8, encodeDocument } from "@kvs/codec/internal";
+import { checkIndexes } from "@kvs/query/engine/internal";
 import { expect, test } from "vitest";
 import type { HealthReport } from "../../src/observe/health.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";

@@ -7,7 +7,7 @@ import {
   RequestCode,
   joinRequestDocument,
   readInvitation,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type JoinOptions } from "../../src/replication/membership/identify.ts";
 import { Peer } from "../peer.ts";
 

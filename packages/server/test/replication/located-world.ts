@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "@kvs/codec";
+import { decodeUtf8 } from "@kvs/codec/internal";
 import { type NodeLocation } from "@kvs/protocol";
 import { type ClusterWorld, type ClusterWorldOptions, withNodes } from "./cluster-world.ts";
 import { join } from "./growth.ts";

@@ -1,8 +1,8 @@
-import { ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { createRandom, type Environment, isKvsError } from "@kvs/env";
-import { openEngine } from "@kvs/query/engine";
+import { openEngine } from "@kvs/query/engine/internal";
 import { Simulation } from "@kvs/sim";
-import { encodeBatch } from "@kvs/txn";
+import { encodeBatch } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";

@@ -1,7 +1,7 @@
 import { type Environment, sleep } from "@kvs/env";
 import { type RaftNode, type Submitter } from "@kvs/raft";
 import { Simulation } from "@kvs/sim";
-import { appendAndWait } from "@kvs/txn";
+import { appendAndWait } from "@kvs/txn/internal";
 import { expect, test, vi } from "vitest";
 import { decodeCommand } from "../../src/replication/command.ts";
 import { DiskSpace, type DiskSpaceDependencies } from "../../src/replication/disk-space.ts";

@@ -1,6 +1,12 @@
 /** The first start of a single server on a directory of format 1, with crashes and a full disk at each disk call. */
-import { CopyOnWriteDisk, type Environment, createRandom, isKvsError, sleep } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
+import {
+  CopyOnWriteDisk,
+  type Environment,
+  createRandom,
+  isKvsError,
+  sleep,
+} from "@kvs/env/internal";
+import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 

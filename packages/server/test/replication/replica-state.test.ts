@@ -1,7 +1,7 @@
-import { ByteWriter, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, KvsError, createRandom } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
-import { encodeBatch } from "@kvs/txn";
+import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
+import { encodeBatch } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { NodeFile } from "../../src/replication/membership/node-file.ts";
 import { ReplicaState } from "../../src/replication/replica-state.ts";

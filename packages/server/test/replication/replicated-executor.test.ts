@@ -1,5 +1,5 @@
 import { KvsError } from "@kvs/env";
-import { type DataRequest, REQUEST_FORMATS } from "@kvs/protocol";
+import { type DataRequest, REQUEST_FORMATS } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { ReplicatedExecutor, answersOf } from "../../src/replication/replicated-executor.ts";
 import { toClientError } from "../../src/replication/replication-error.ts";

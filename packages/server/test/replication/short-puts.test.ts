@@ -1,5 +1,5 @@
 import { encodeDocument, encodeKey } from "@kvs/codec";
-import { type HostedDatabase, hostedExecutor } from "@kvs/protocol";
+import { type HostedDatabase, hostedExecutor } from "@kvs/protocol/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { StoreMachine } from "../../src/replication/store-machine.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";

@@ -1,6 +1,6 @@
 import { type Environment, createRandom, sleep } from "@kvs/env";
-import { openEngine } from "@kvs/query/engine";
-import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim";
+import { openEngine } from "@kvs/query/engine/internal";
+import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { StoreMachine } from "../../src/replication/store-machine.ts";

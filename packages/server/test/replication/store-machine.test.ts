@@ -1,8 +1,8 @@
-import { ByteWriter, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, sleep } from "@kvs/env";
 import { type LogPoint } from "@kvs/raft";
 import { type DiskCall, type DiskVerdict, Simulation } from "@kvs/sim";
-import { encodeBatch, replaceFile } from "@kvs/txn";
+import { encodeBatch, replaceFile } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { CommandEncoder } from "../../src/replication/command.ts";
 import { NodeFile } from "../../src/replication/membership/node-file.ts";

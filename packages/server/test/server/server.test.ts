@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeDocument } from "@kvs/codec";
+import { decodeUtf8, encodeDocument } from "@kvs/codec/internal";
 import { type HttpResponse } from "@kvs/env";
 import { type DatabaseProvider, RequestCode } from "@kvs/protocol";
 import { expect, test } from "vitest";

@@ -2,8 +2,10 @@ import { readRestoreWindow, restoreBackup } from "@kvs/archive/core";
 import { MemoryObjectStore } from "@kvs/archive/testing";
 import { type Environment } from "@kvs/env";
 import { expect, test } from "vitest";
-import { archiveSource, clusterBackup } from "../../src/entries/backup.ts";
-import { type NodeBackupStatus, type OtherSite, type ReplicatedNode } from "../../src/index.ts";
+import { archiveSource } from "../../src/follow/archive-source.ts";
+import { clusterBackup } from "../../src/entries/backup.ts";
+import { type NodeBackupStatus, type ReplicatedNode } from "../../src/index.ts";
+import { type OtherSite } from "../../src/standby/other-site.ts";
 import { type Sites, type SitesOptions, withSites } from "./sites-world.ts";
 
 /** Two sites of one node each that back up into one target. */

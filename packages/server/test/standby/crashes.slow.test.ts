@@ -6,7 +6,7 @@
  * promotion.slow.test.ts tries all subsets at all steps of the ballots alone.
  */
 import { isKvsError } from "@kvs/env";
-import { subsetsInTurn, subsetsOf } from "@kvs/sim";
+import { subsetsInTurn, subsetsOf } from "@kvs/sim/internal";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { NodeFile } from "../../src/replication/membership/node-file.ts";

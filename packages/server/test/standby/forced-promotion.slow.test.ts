@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { ReplicatedNode, recoverCluster } from "../../src/index.ts";
+import { ReplicatedNode } from "../../src/index.ts";
+import { recoverCluster } from "../../src/replication/membership/recover-cluster.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
 /** Writes on site a what site b will never get. @returns Their keys, which no longer count as written. */

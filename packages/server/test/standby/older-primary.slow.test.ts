@@ -1,6 +1,6 @@
 /** Promotions of a standby whose primary has gone back to older data. */
 import { expect, test } from "vitest";
-import { recoverCluster } from "../../src/index.ts";
+import { recoverCluster } from "../../src/replication/membership/recover-cluster.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
 const STANDBY = ["b1", "b2", "b3"];

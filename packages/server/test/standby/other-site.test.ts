@@ -1,5 +1,5 @@
 import { type Environment, KvsError, createRandom, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { OtherSiteClient, type SiteSource, causeOf } from "../../src/standby/other-site.ts";
 import { answerStandby } from "../../src/standby/site-control.ts";

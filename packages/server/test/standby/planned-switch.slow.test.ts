@@ -1,8 +1,9 @@
-import { encodeUtf8 } from "@kvs/codec";
-import { subsetsOf } from "@kvs/sim";
+import { encodeUtf8 } from "@kvs/codec/internal";
+import { subsetsOf } from "@kvs/sim/internal";
 import { describe, expect, test, vi } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
-import { NodeSource, ReplicatedNode, amongNodes } from "../../src/index.ts";
+import { NodeSource, ReplicatedNode } from "../../src/index.ts";
+import { amongNodes } from "../../src/tls/node-network.ts";
 import { type Sites, tlsOf, withSites } from "./sites-world.ts";
 
 const NOT_LEADER = { code: "NOT_LEADER", outcome: "none" };

@@ -5,7 +5,7 @@ import {
   type RequestOf,
   hostedExecutor,
   objectOf,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type Sites, withSites } from "./sites-world.ts";
 

@@ -1,6 +1,6 @@
 /** The parts that decide how long a promotion waits and tries. All times are simulated. */
 import { CancelSource, type Environment, KvsError, createRandom, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { describe, expect, test } from "vitest";
 import { type PeerState } from "../../src/calls/site-messages.ts";
 import { BallotBudget } from "../../src/standby/ballot-budget.ts";

@@ -1,5 +1,5 @@
 import { type Environment, createRandom, isKvsError } from "@kvs/env";
-import { everyChoiceAsync } from "@kvs/sim";
+import { everyChoiceAsync } from "@kvs/sim/internal";
 import { describe, expect, test } from "vitest";
 import { type PeerAnswer, type PeerRequest } from "../../src/calls/site-messages.ts";
 import { Acceptor, type AcceptorDependencies } from "../../src/standby/acceptor.ts";

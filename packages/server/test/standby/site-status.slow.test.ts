@@ -2,7 +2,8 @@
 import { KvsError } from "@kvs/env";
 import { type StandbyRequest, type StandbyStatus } from "@kvs/protocol";
 import { describe, expect, test } from "vitest";
-import { NodeSource, type OtherSite } from "../../src/index.ts";
+import { NodeSource } from "../../src/index.ts";
+import { type OtherSite } from "../../src/standby/other-site.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
 const ONE_EACH = { a: 1, b: 1 };

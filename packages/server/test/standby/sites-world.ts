@@ -1,6 +1,6 @@
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Environment, createRandom, hashesOf, isKvsError, sleep } from "@kvs/env";
-import { type HostedDatabase, type StandbyStatus, scramVerifier } from "@kvs/protocol";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, createRandom, hashesOf, isKvsError, sleep } from "@kvs/env/internal";
+import { type HostedDatabase, type StandbyStatus, scramVerifier } from "@kvs/protocol/internal";
 import {
   type DiskCall,
   type DiskVerdict,
@@ -9,7 +9,7 @@ import {
   type TraceLine,
   simulatedCertificate,
   simulatedCredentials,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import { expect } from "vitest";
 import {
   type PeerAnswer,

@@ -1,7 +1,7 @@
-import { crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, createRandom } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
-import { replaceFile } from "@kvs/txn";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
+import { replaceFile } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { readTimelinesFile, writeTimelinesFile } from "../../src/timelines/timelines-file.ts";
 

@@ -1,4 +1,4 @@
-import { KEY_BYTES_MAX } from "@kvs/txn";
+import { KEY_BYTES_MAX } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import {
   FRESH_COPY_REASON,

@@ -1,6 +1,6 @@
 import { type Environment, KvsError, createRandom, sleep } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
-import { PAGE_BYTES, Store, storePaths } from "@kvs/txn";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
+import { PAGE_BYTES, Store, storePaths } from "@kvs/txn/internal";
 import { expect, test, vi } from "vitest";
 import { Job } from "../../src/verify/job.ts";
 import { type Action, type Outcome, type Task } from "../../src/verify/verify-messages.ts";

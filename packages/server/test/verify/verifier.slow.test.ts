@@ -1,5 +1,5 @@
-import { hashesOf } from "@kvs/env";
-import { type Principal, scramVerifier } from "@kvs/protocol";
+import { hashesOf } from "@kvs/env/internal";
+import { type Principal, scramVerifier } from "@kvs/protocol/internal";
 import { expect, test, vi } from "vitest";
 import { NodeSource, type SourceLogin } from "../../src/follow/node-source.ts";
 import { type Site, encodeJson } from "../../src/verify/verify-messages.ts";

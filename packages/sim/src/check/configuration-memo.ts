@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** Words of a memo at most: 256 MB. A search that needs more has lost its way. */
 const MEMO_WORDS_MAX: number = 1 << 26;

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { LinearizationSearch } from "./linearization-search.ts";
 import { type Model, type TimedOperation } from "./model.ts";
 

@@ -1,4 +1,4 @@
-import { unreachable } from "@kvs/env";
+import { unreachable } from "@kvs/env/internal";
 import { IMPOSSIBLE, type Model } from "./model.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { unreachable } from "@kvs/env";
+import { unreachable } from "@kvs/env/internal";
 import { type HistoryEvent, type HistoryKey, type HistoryValue, historyError } from "./history.ts";
 import { IMPOSSIBLE, type Model, type TimedOperation } from "./model.ts";
 

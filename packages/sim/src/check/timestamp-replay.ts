@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** A committed transaction, as the engine's own records tell. */
 export interface TimestampedCommit<Value> {

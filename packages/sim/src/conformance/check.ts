@@ -1,5 +1,11 @@
-import { AssertionFailure, type Clock, isKvsError, sleep } from "@kvs/env";
-import { type NetworkErrorCode, type Outcome } from "@kvs/env";
+import {
+  AssertionFailure,
+  type Clock,
+  type NetworkErrorCode,
+  type Outcome,
+  isKvsError,
+  sleep,
+} from "@kvs/env/internal";
 
 /** Longest time a promise of the environment takes to come true, on a busy machine. */
 const PATIENCE_MS = 20_000;

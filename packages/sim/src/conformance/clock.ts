@@ -1,4 +1,4 @@
-import { type Clock, sleep, yieldTurn } from "@kvs/env";
+import { type Clock, sleep, yieldTurn } from "@kvs/env/internal";
 import { check, checkSoon } from "./check.ts";
 
 /** One checkable promise of `Clock`. */

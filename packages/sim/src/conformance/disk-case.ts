@@ -5,7 +5,7 @@ import {
   type File,
   isKvsError,
   readFullyAt,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 
 /** One checkable promise of `Disk`. */
 export interface DiskCase {

@@ -1,4 +1,4 @@
-import { type Disk, writeFullyAt } from "@kvs/env";
+import { type Disk, writeFullyAt } from "@kvs/env/internal";
 
 import { type DiskCase, check, checkBytes, checkFails, patterned, withFile } from "./disk-case.ts";
 

@@ -1,4 +1,4 @@
-import { readFullyAt, readFullyAtSync, writeFullyAt } from "@kvs/env";
+import { readFullyAt, readFullyAtSync, writeFullyAt } from "@kvs/env/internal";
 
 import { type DiskCase, check, checkBytes, checkFails, patterned, withFile } from "./disk-case.ts";
 import { lockCases, nameCases } from "./disk-names.ts";

@@ -4,7 +4,7 @@ import {
   type HttpRequest,
   type HttpResponse,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { check, checkFails } from "./check.ts";
 import { listenAt, type NetworkCase, type NetworkSubject, numberedFrame } from "./network-case.ts";
 

@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes } from "@kvs/codec";
+import { compareBytes, concatBytes } from "@kvs/codec/internal";
 import {
   type ByteStream,
   type Listener,
@@ -8,7 +8,7 @@ import {
   type StreamListenOptions,
   isKvsError,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { check, checkFails, checkSoon } from "./check.ts";
 import { type NetworkCase, type NetworkSubject, numberedFrame } from "./network-case.ts";
 

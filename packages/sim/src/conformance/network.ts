@@ -1,4 +1,4 @@
-import { CancelSource, SEND_BUFFER_BYTES, SEND_BUFFER_MAX_BYTES, sleep } from "@kvs/env";
+import { CancelSource, SEND_BUFFER_BYTES, SEND_BUFFER_MAX_BYTES, sleep } from "@kvs/env/internal";
 import { check, checkFails, checkSoon } from "./check.ts";
 import { httpCases } from "./network-http.ts";
 import {

@@ -1,4 +1,4 @@
-import { type Random, assert, pick } from "@kvs/env";
+import { type Random, assert, pick } from "@kvs/env/internal";
 
 import { type NameChange, applyNames } from "./directory-state.ts";
 import { type DiskFaultKind } from "./disk-faults.ts";

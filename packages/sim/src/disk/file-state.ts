@@ -1,4 +1,4 @@
-import { type Random, assert } from "@kvs/env";
+import { type Random, assert } from "@kvs/env/internal";
 
 import { BLOCK_BYTES, SparseBytes } from "./sparse-bytes.ts";
 

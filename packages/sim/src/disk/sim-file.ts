@@ -1,4 +1,4 @@
-import { type DiskErrorCode, type File, assert } from "@kvs/env";
+import { type DiskErrorCode, type File, assert } from "@kvs/env/internal";
 
 import { diskError } from "./disk-error.ts";
 import { type DiskVerdict } from "./disk-faults.ts";

@@ -1,4 +1,4 @@
-import { type Disk, FlushingDisk, type Random, assert, pick } from "@kvs/env";
+import { type Disk, FlushingDisk, type Random, assert, pick } from "@kvs/env/internal";
 
 import {
   type CrashMode,

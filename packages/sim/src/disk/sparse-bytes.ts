@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** Unit of sharing between clones, of the space budget, and of a page write. */
 export const BLOCK_BYTES = 4096;

@@ -1,4 +1,4 @@
-import { type DiskSpace, type FileStat, type OpenOptions, assert } from "@kvs/env";
+import { type DiskSpace, type FileStat, type OpenOptions, assert } from "@kvs/env/internal";
 
 import { DirectoryState, type NameChange, applyNames } from "./directory-state.ts";
 import { diskError } from "./disk-error.ts";

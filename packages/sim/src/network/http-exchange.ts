@@ -1,4 +1,4 @@
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import {
   type HttpBodyStream,
   type HttpRequest,
@@ -8,7 +8,7 @@ import {
   type KvsError,
   type PeerIdentity,
   type Trace,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { hashBytes, hashText, type TraceHash } from "../trace-hash.ts";
 import { type Attempt } from "./attempt.ts";
 import { networkError } from "./network-error.ts";

@@ -1,4 +1,4 @@
-import { assert, type Random } from "@kvs/env";
+import { assert, type Random } from "@kvs/env/internal";
 
 /**
  * How one direction between two hosts behaves. All numbers, so that settings can be stored and

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import {
   type Arrival,
   type ByteStream,
@@ -20,7 +20,7 @@ import {
   type StreamConnectOptions,
   type StreamListenOptions,
   type Trace,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type Incarnation } from "../incarnation.ts";
 import { Scheduler } from "../scheduler.ts";
 import { Attempt, type AttemptNetwork, TIMEOUT_MS } from "./attempt.ts";

@@ -1,4 +1,4 @@
-import { assert, type Random, shuffle, unreachable } from "@kvs/env";
+import { assert, type Random, shuffle, unreachable } from "@kvs/env/internal";
 
 /** One direction that no longer carries anything. */
 export type Cut = readonly [from: string, to: string];

@@ -2,7 +2,7 @@
  * Streams of bytes over simulated connections, whose delays, windows and faults they share. A write is cut into frames at
  * random, and frames that wait together are joined at random. Only a run that uses streams draws these numbers.
  */
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import {
   type ByteStream,
   type Connection,
@@ -17,7 +17,7 @@ import {
   type StreamListenOptions,
   assert,
   isKvsError,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { networkError } from "./network-error.ts";
 
 /** Keeps other connections away from a port for streams. */

@@ -17,7 +17,7 @@ import {
   type PeerIdentity,
   SEND_BUFFER_BYTES,
   SEND_BUFFER_MAX_BYTES,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type Incarnation } from "../incarnation.ts";
 import { Scheduler } from "../scheduler.ts";
 import { hashBytes } from "../trace-hash.ts";

@@ -1,4 +1,4 @@
-import { assert, type Listener, type ListenOptions, type ServerTls } from "@kvs/env";
+import { assert, type Listener, type ListenOptions, type ServerTls } from "@kvs/env/internal";
 import { type Incarnation } from "../incarnation.ts";
 import { Scheduler } from "../scheduler.ts";
 import { networkError } from "./network-error.ts";

@@ -1,4 +1,4 @@
-import { assert, type Network, type Random, type Trace } from "@kvs/env";
+import { assert, type Network, type Random, type Trace } from "@kvs/env/internal";
 import { type Incarnation } from "../incarnation.ts";
 import { Scheduler } from "../scheduler.ts";
 import { type Fabric } from "./fabric.ts";

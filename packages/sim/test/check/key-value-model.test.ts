@@ -1,4 +1,4 @@
-import { createRandom, pick, type Random } from "@kvs/env";
+import { createRandom, pick, type Random } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import {

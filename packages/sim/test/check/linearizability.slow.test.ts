@@ -1,4 +1,4 @@
-import { createRandom, pick, type Random } from "@kvs/env";
+import { createRandom, pick, type Random } from "@kvs/env/internal";
 import { describe, expect, test } from "vitest";
 import { repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type HistoryEvent } from "../../src/check/history.ts";

@@ -1,4 +1,4 @@
-import { createRandom, pick, type Random } from "@kvs/env";
+import { createRandom, pick, type Random } from "@kvs/env/internal";
 import { type HistoryCall, type HistoryEvent } from "../../src/check/history.ts";
 import { HistoryRecorder } from "../../src/check/history-recorder.ts";
 

@@ -1,4 +1,4 @@
-import { createRandom, pick, writeFullyAt } from "@kvs/env";
+import { createRandom, pick, writeFullyAt } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 

@@ -1,4 +1,4 @@
-import { type Disk, createRandom, writeFullyAt } from "@kvs/env";
+import { type Disk, createRandom, writeFullyAt } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 

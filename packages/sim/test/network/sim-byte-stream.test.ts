@@ -1,4 +1,4 @@
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import { sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import { numberedFrame } from "../../src/conformance/network-case.ts";

@@ -1,6 +1,5 @@
-import { ByteWriter } from "@kvs/codec";
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
-import { ManyFields, type Shortcuts, assert } from "@kvs/env";
+import { BASELINE_FORMAT, ByteWriter } from "@kvs/codec/internal";
+import { ManyFields, type Shortcuts, assert } from "@kvs/env/internal";
 import {
   BULK_ROWS_MIN,
   INFO_OVERFLOW,
@@ -13,7 +12,7 @@ import {
   isLongValue,
   wordsOf,
   writeOverflow,
-} from "@kvs/btree";
+} from "@kvs/btree/internal";
 import { type Wal } from "@kvs/wal";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import type { CommitStream } from "./commit-stream.ts";

@@ -8,9 +8,8 @@ import {
   varintLength,
   wordsOf,
   writeVarint,
-} from "@kvs/codec";
-import { type TurnBudget, assert } from "@kvs/env";
-import { requireBytes, requireOneOf } from "@kvs/env/internal";
+} from "@kvs/codec/internal";
+import { type TurnBudget, assert, requireBytes, requireOneOf } from "@kvs/env/internal";
 import { txnError } from "../txn-error.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { Descent, Probe } from "@kvs/btree";
-import { type Clock, TurnBudget, assert, isKvsError, sleep, yieldTurn } from "@kvs/env";
-import { PageMiss, type Pager } from "@kvs/pager";
-import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal";
+import { type Clock, TurnBudget, assert, isKvsError, sleep, yieldTurn } from "@kvs/env/internal";
+import { PageMiss, type Pager } from "@kvs/pager/internal";
+import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal/internal";
 import { type ApplicationState, type BatchApplication } from "./batch-application.ts";
 import { BATCH_BYTES_MAX, BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import { type BatchRun, type StampedBatch, endOfRun } from "./batch-run.ts";

@@ -1,6 +1,6 @@
-import { INFO_TOMBSTONE, type RowValue, isLongValue } from "@kvs/btree";
-import { type Shortcut, assert, isKvsError } from "@kvs/env";
-import { PageMiss, type Pager } from "@kvs/pager";
+import { INFO_TOMBSTONE, type RowValue, isLongValue } from "@kvs/btree/internal";
+import { type Shortcut, assert, isKvsError } from "@kvs/env/internal";
+import { PageMiss, type Pager } from "@kvs/pager/internal";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import { type Forest } from "../forest.ts";
 import { type MiniTransaction } from "./mini-transaction.ts";

@@ -52,7 +52,7 @@ import {
   TurnBudget,
   isKvsError,
   yieldTurn,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { MAIN_TREE, type Mutation, encodeBatch, encodeBatchInTurns } from "./batch-format.ts";
 import {
   type ChangeStage,

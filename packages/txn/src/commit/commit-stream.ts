@@ -15,8 +15,7 @@
  * 5. A store that is opened without its reader goes on recording (stream-settings.ts). If it has to give up the hold, the
  *    stream has a gap anyway, so recording ends until a reader starts it again.
  */
-import { ByteReader, ByteSlabs, ByteWriter } from "@kvs/codec";
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
+import { BASELINE_FORMAT, ByteReader, ByteSlabs, ByteWriter } from "@kvs/codec/internal";
 import { type Environment, TurnBudget, isKvsError } from "@kvs/env";
 import { type Wal, type WalRecord, type WalRetention } from "@kvs/wal";
 import { type StampedBatch } from "./batch-run.ts";

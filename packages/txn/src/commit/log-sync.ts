@@ -1,5 +1,5 @@
 import { type Environment, KvsError, type Timer } from "@kvs/env";
-import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal";
+import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal/internal";
 import { type MutationGuard } from "./mutation-guard.ts";
 import { type Publisher } from "./publisher.ts";
 

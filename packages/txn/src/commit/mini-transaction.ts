@@ -5,9 +5,9 @@ import {
   type UndoKind,
   writeImage,
   writeOpHeader,
-} from "@kvs/btree";
+} from "@kvs/btree/internal";
 import { ByteWriter } from "@kvs/codec";
-import { ManyFields, assert } from "@kvs/env";
+import { ManyFields, assert } from "@kvs/env/internal";
 import {
   BITMAP_BITS,
   type Frame,
@@ -23,7 +23,7 @@ import {
   reservedBits,
   setBits,
   toPageLsn,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { type Wal } from "@kvs/wal";
 import {
   type ActiveBatch,

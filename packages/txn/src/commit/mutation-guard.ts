@@ -1,4 +1,4 @@
-import { assert, isKvsError, withoutCode } from "@kvs/env";
+import { assert, isKvsError, withoutCode } from "@kvs/env/internal";
 import { txnError } from "../txn-error.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { FreshMap, type KvsError } from "@kvs/env";
+import { FreshMap, type KvsError } from "@kvs/env/internal";
 import { type Timestamp } from "../timestamp.ts";
 import { inDoubtUntil } from "../txn-error.ts";
 

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type BatchQueue } from "./batch-queue.ts";
 import { type StampedBatch } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "./space-reservation.ts";

@@ -5,9 +5,8 @@
  * The file `commit-stream` holds `holdBytes` as a decimal number. It is not part of a hot copy, so a
  * restored store keeps no commits for the original's reader.
  */
-import { decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec";
-import { type Environment, isKvsError } from "@kvs/env";
-import { readFile, replaceFile } from "@kvs/env/internal";
+import { decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec/internal";
+import { type Environment, isKvsError, readFile, replaceFile } from "@kvs/env/internal";
 import type { KeyRing } from "../keys/key-ring.ts";
 import type { StoreOptions } from "../store-options.ts";
 

@@ -19,7 +19,7 @@
  * Format: docs/formats/hot-copy.md.
  */
 import { ByteReader, ByteWriter, crc32 } from "@kvs/codec";
-import { assert, isKvsError } from "@kvs/env";
+import { assert, isKvsError } from "@kvs/env/internal";
 import { txnError } from "../txn-error.ts";
 
 export type FrameKind =

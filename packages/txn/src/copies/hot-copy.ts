@@ -9,10 +9,9 @@ import {
   sleep,
   writeFullyAt,
   yieldTurn,
-} from "@kvs/env";
-import { PAGE_BYTES, type PageId, type Pager, findPageFault } from "@kvs/pager";
-import { type Wal } from "@kvs/wal";
-import { clearSegmentMark } from "@kvs/wal/internal";
+} from "@kvs/env/internal";
+import { PAGE_BYTES, type PageId, type Pager, findPageFault } from "@kvs/pager/internal";
+import { type Wal, clearSegmentMark } from "@kvs/wal/internal";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
 import { type LogHolds } from "../recovery/log-holds.ts";
 import {

@@ -3,12 +3,15 @@ import {
   type File,
   type FileLock,
   type KvsError,
+  anIterable,
+  badArgument,
+  isBytes,
   isKvsError,
+  requirePath,
   writeFullyAt,
-} from "@kvs/env";
-import { anIterable, badArgument, isBytes, requirePath } from "@kvs/env/internal";
-import { PAGE_BYTES, type PageId, findPageFault } from "@kvs/pager";
-import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "@kvs/wal";
+} from "@kvs/env/internal";
+import { PAGE_BYTES, type PageId, findPageFault } from "@kvs/pager/internal";
+import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "@kvs/wal/internal";
 import {
   type CopyBegin,
   type CopyEnd,

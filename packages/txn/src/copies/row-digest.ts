@@ -9,8 +9,8 @@
  *
  * Nodes of different releases compare these hashes. The hashed bytes, `RUN_BYTES` and the length of a row must not change.
  */
-import { ByteWriter, copyBytes } from "@kvs/codec";
-import { type Environment, type Hashes, TurnBudget, assert, hashesOf } from "@kvs/env";
+import { ByteWriter, copyBytes } from "@kvs/codec/internal";
+import { type Environment, type Hashes, TurnBudget, assert, hashesOf } from "@kvs/env/internal";
 import { CATALOG_TREE } from "../forest.ts";
 import { RowBytes } from "../entry-batch.ts";
 import { type Snapshot } from "../snapshots.ts";

@@ -13,7 +13,7 @@
  * only while the first key is current. A store with later keys also needs the empty file
  * `log/encrypted`. That file moves and is removed with the log, and 0.2.0 ignores it.
  */
-import { CopyOnWriteDisk, type Environment, assert } from "@kvs/env";
+import { CopyOnWriteDisk, type Environment, assert } from "@kvs/env/internal";
 import { storePaths } from "../store-files.ts";
 import type { StoreDependencies } from "../store-lifecycle.ts";
 import { removeTemporaryFiles } from "../temporary-file.ts";

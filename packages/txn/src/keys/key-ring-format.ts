@@ -28,8 +28,8 @@
  *
  * Format: docs/formats/key-ring.md.
  */
-import { ByteReader, ByteWriter, crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { NONCE_BYTES, TAG_BYTES, type WrappedKey, assert, isKvsError } from "@kvs/env";
+import { ByteReader, ByteWriter, crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
+import { NONCE_BYTES, TAG_BYTES, type WrappedKey, assert, isKvsError } from "@kvs/env/internal";
 import { txnError } from "../txn-error.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { type Environment, Mutex, isKvsError, yieldTurn } from "@kvs/env";
+import { type Environment, Mutex, isKvsError, yieldTurn } from "@kvs/env/internal";
 import { PAGE_BYTES, type PageId, PageView, type Pager, toPageId } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { type BatchQueue } from "../commit/batch-queue.ts";

@@ -1,4 +1,4 @@
-import { utf8Length } from "@kvs/codec";
+import { utf8Length } from "@kvs/codec/internal";
 import {
   type Cipher,
   type DataKeys,
@@ -8,13 +8,11 @@ import {
   type KeyProvider,
   Mutex,
   NonceSequence,
-  assert,
-  readFullyAt,
   type WrappedKey,
-} from "@kvs/env";
-import {
+  assert,
   badArgument,
   isBytes,
+  readFullyAt,
   requireInteger,
   satisfying,
   secretObjectWith,

@@ -1,4 +1,4 @@
-import { checkTree } from "@kvs/btree";
+import { checkTree } from "@kvs/btree/internal";
 import {
   BITMAP_BITS,
   type PageId,
@@ -9,7 +9,7 @@ import {
   bitmapPageOf,
   hasBit,
   reservedBits,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { type Forest } from "../forest.ts";
 
 /**

@@ -1,18 +1,18 @@
 import {
-  PAGE_MOVE_FRAMES,
-  PageMove,
   Descent,
   NEWEST_VERSION,
+  PAGE_MOVE_FRAMES,
+  PageMove,
   Probe,
   type ReplacedRowListener,
   ReplacedRows,
+  TailMove,
   TreeFill,
   ValueMove,
-} from "@kvs/btree";
-import { TailMove } from "@kvs/btree/internal";
+} from "@kvs/btree/internal";
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
-import { type Environment, Mutex, isKvsError, scheduleUpkeep, yieldTurn } from "@kvs/env";
-import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager";
+import { type Environment, Mutex, isKvsError, scheduleUpkeep, yieldTurn } from "@kvs/env/internal";
+import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager/internal";
 import { type Wal } from "@kvs/wal";
 import { type MiniTransaction, attemptMini, repeatUntilDone } from "../commit/mini-transaction.ts";
 import { type BatchQueue } from "../commit/batch-queue.ts";

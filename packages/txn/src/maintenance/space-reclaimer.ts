@@ -12,7 +12,13 @@
  * Each must have been worthwhile for a while (`ShrinkDelay`). A steady workload meets none of these conditions, so it pays
  * only for the looks, each of which compares a few counters.
  */
-import { type Clock, type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import {
+  type Clock,
+  type Environment,
+  type Timer,
+  isKvsError,
+  scheduleUpkeep,
+} from "@kvs/env/internal";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { type Checkpointer } from "../recovery/checkpoint.ts";

@@ -1,5 +1,11 @@
-import { type Environment, type Timer, assert, isKvsError, scheduleUpkeep } from "@kvs/env";
-import { Descent, NEWEST_VERSION, Probe, type TreeWriter } from "@kvs/btree";
+import {
+  type Environment,
+  type Timer,
+  assert,
+  isKvsError,
+  scheduleUpkeep,
+} from "@kvs/env/internal";
+import { Descent, NEWEST_VERSION, Probe, type TreeWriter } from "@kvs/btree/internal";
 import { compareBytes } from "@kvs/codec";
 import { type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";

@@ -1,5 +1,5 @@
-import { ByteWriter, FIRST_FORMAT } from "@kvs/codec";
-import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
+import { ByteWriter, FIRST_FORMAT } from "@kvs/codec/internal";
+import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import { PAGE_BYTES, type PageFileHeader, type PageId, type Pager, toPageLsn } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { ensureLastLog, preferredSegmentBytes } from "../commit/space-reservation.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type PageId } from "@kvs/pager";
 
 const ENTRIES_FIRST = 256;

@@ -1,4 +1,4 @@
-import { copyBytes, copyWords, wordsOf } from "@kvs/codec";
+import { copyBytes, copyWords, wordsOf } from "@kvs/codec/internal";
 import { type Environment } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 

@@ -1,5 +1,5 @@
 import { PageOps } from "@kvs/btree";
-import { type Environment, ManyFields, assert, yieldTurn } from "@kvs/env";
+import { type Environment, ManyFields, assert, yieldTurn } from "@kvs/env/internal";
 import {
   BITMAP_BITS,
   type Frame,
@@ -10,7 +10,7 @@ import {
   type Pager,
   bitmapPageOf,
   toPageLsn,
-} from "@kvs/pager";
+} from "@kvs/pager/internal";
 import { type RecordSpan } from "@kvs/wal";
 import { txnError } from "../txn-error.ts";
 import { NO_ENTRY, RedoIndex } from "./redo-index.ts";

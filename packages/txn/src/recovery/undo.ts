@@ -1,6 +1,6 @@
 import { Probe } from "@kvs/btree";
 import { ByteWriter } from "@kvs/codec";
-import { type Environment, isKvsError, sleep, yieldTurn } from "@kvs/env";
+import { type Environment, isKvsError, sleep, yieldTurn } from "@kvs/env/internal";
 import { type Wal, type WalRecord } from "@kvs/wal";
 import { type MiniRunner, type MiniTransaction, attemptMini } from "../commit/mini-transaction.ts";
 import { ensureLastLog } from "../commit/space-reservation.ts";

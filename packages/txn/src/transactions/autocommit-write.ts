@@ -1,4 +1,11 @@
-import { type Clock, type KvsError, ManyFields, type Span, isKvsError, yieldTurn } from "@kvs/env";
+import {
+  type Clock,
+  type KvsError,
+  ManyFields,
+  type Span,
+  isKvsError,
+  yieldTurn,
+} from "@kvs/env/internal";
 import type { Commit, CommitDependency, CommitLog, WriteNumber } from "../commit/commit-log.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { TreeKey } from "./evaluation.ts";

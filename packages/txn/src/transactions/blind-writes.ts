@@ -14,7 +14,7 @@
  * 3. A key stays locked until every blind write of it is published, or has failed.
  * 4. One is answered before it is published only while no transaction is open: that could read past it.
  */
-import { type KvsError, assert } from "@kvs/env";
+import { type KvsError, assert } from "@kvs/env/internal";
 import { MAIN_TREE } from "../commit/batch-format.ts";
 import type { CommitListener } from "../commit/commit-log.ts";
 import type { CommitPipeline } from "../commit/commit-pipeline.ts";

@@ -1,4 +1,4 @@
-import { FreshMap, ManyFields, assert, fairLevel } from "@kvs/env";
+import { FreshMap, ManyFields, assert, fairLevel } from "@kvs/env/internal";
 import { type Timestamp } from "../timestamp.ts";
 import { ForgottenWrites, type KeySpaces, NO_SPACES } from "./forgotten-writes.ts";
 import {

@@ -9,7 +9,7 @@
  * 3. A load begins when the earlier direct writes have ended, and later batches wait for it without a
  *    timeout.
  */
-import { type Clock, assert, isKvsError, sleep } from "@kvs/env";
+import { type Clock, assert, isKvsError, sleep } from "@kvs/env/internal";
 import { BatchReader, MUTATION_DELETE, type Mutation } from "../commit/batch-format.ts";
 import { WAITING_BATCH_BYTES, WAITING_BYTES_MAX, overloaded } from "../commit/batch-queue.ts";
 import { type CommitLog, NO_KEYS } from "../commit/commit-log.ts";

@@ -12,7 +12,7 @@
  * For example, a list inserts a unique name whose holder is being deleted. The first draft finds the name taken. The write
  * then waits for the lock of that index entry, and sees that it has changed. The second draft finds the name free.
  */
-import { type Soon, andThen, isKvsError } from "@kvs/env";
+import { type Soon, andThen, isKvsError } from "@kvs/env/internal";
 import type { Mutation } from "../commit/batch-format.ts";
 import {
   type DependentWrite,

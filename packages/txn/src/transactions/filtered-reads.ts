@@ -18,7 +18,7 @@
  * Source: Neumann, Mühlbauer & Kemper, "Fast Serializable Multi-Version Concurrency Control for Main-Memory Database
  * Systems" (2015), which validates against the writes' before and after images.
  */
-import { hasBytesAt } from "@kvs/codec";
+import { hasBytesAt } from "@kvs/codec/internal";
 import { type TurnBudget, isKvsError } from "@kvs/env";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../commit/batch-format.ts";
 import { type Entry, type EntryBatch } from "../entry-batch.ts";

@@ -1,5 +1,4 @@
-import type { TurnBudget } from "@kvs/env";
-import { requireBytes } from "@kvs/env/internal";
+import { type TurnBudget, requireBytes } from "@kvs/env/internal";
 import { KEY_BYTES_MAX, MAIN_TREE } from "../commit/batch-format.ts";
 import type { KeyInterval } from "../short-scan.ts";
 

@@ -6,7 +6,7 @@ import {
   TurnBudget,
   assert,
   endWith,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type DeadlockStep, deadlockError, lockTimeoutError, tooManyWaits } from "./lock-error.ts";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { BatchReader, checkSizes, writeMutation } from "../commit/batch-format.ts";
 import { txnError } from "../txn-error.ts";
 import { type LockKeyRange, lockKeyOf, keyOfLockKey, treeOfLockKey } from "./lock-key.ts";

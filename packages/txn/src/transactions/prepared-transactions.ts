@@ -1,5 +1,12 @@
-import { type ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec";
-import { type Clock, type KvsError, MemoryBudget, Mutex, assert, isKvsError } from "@kvs/env";
+import { type ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec/internal";
+import {
+  type Clock,
+  type KvsError,
+  MemoryBudget,
+  Mutex,
+  assert,
+  isKvsError,
+} from "@kvs/env/internal";
 import { BatchReader, writeMutation } from "../commit/batch-format.ts";
 import type { CommitPipeline } from "../commit/commit-pipeline.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";

@@ -11,7 +11,7 @@
  *    one reservation go before the next, so a queue of retries does not starve them.
  * 4. A reservation expires, because its client may stall. It only spares conflicts: validation stays the same.
  */
-import { type Clock, type Timer, assert, sleep } from "@kvs/env";
+import { type Clock, type Timer, assert, sleep } from "@kvs/env/internal";
 import { type ConflictWindow } from "./conflict-window.ts";
 import { type LockKeyRange, isInRange } from "./lock-key.ts";
 import { type GuardedKeys } from "./lock-guards.ts";

@@ -1,5 +1,4 @@
-import { type KvsError, ManyFields, type Span, isKvsError } from "@kvs/env";
-import { requireBytes } from "@kvs/env/internal";
+import { type KvsError, ManyFields, type Span, isKvsError, requireBytes } from "@kvs/env/internal";
 import { MAIN_TREE, checkSizes } from "../commit/batch-format.ts";
 import { type WriteNumber } from "../commit/commit-log.ts";
 import { type LockOwner } from "./lock-table.ts";

@@ -11,7 +11,7 @@ import {
   scheduleUpkeep,
   shortcutsOf,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { MAIN_TREE } from "../commit/batch-format.ts";
 import { type ChangeStage, type CommitLog, type WriteNumber } from "../commit/commit-log.ts";
 import { CommitPipeline } from "../commit/commit-pipeline.ts";

@@ -1,11 +1,16 @@
-import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Clock, type Random, KvsError, isKvsError, sleep, withoutCode } from "@kvs/env";
+import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import {
+  type Clock,
+  KvsError,
+  type Random,
   aString,
+  isKvsError,
   objectWith,
   requireArray,
   requireFunction,
   requireObject,
+  sleep,
+  withoutCode,
 } from "@kvs/env/internal";
 import { type CommitLog, appendAndWait } from "../commit/commit-log.ts";
 import { type Mutation, encodeBatch } from "../commit/batch-format.ts";

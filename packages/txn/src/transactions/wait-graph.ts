@@ -1,5 +1,5 @@
 /** Who waits for whom in a `LockTable`. A wait is for the one who holds the lock, and for all who stand before it in the queue. */
-import { type KvsError, type Timer, assert } from "@kvs/env";
+import { type KvsError, type Timer, assert } from "@kvs/env/internal";
 import type { LockOwner } from "./lock-table.ts";
 import { type CallSite } from "./lock-wait.ts";
 

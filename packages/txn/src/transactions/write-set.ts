@@ -1,5 +1,5 @@
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
-import { type Clock, MemoryBudget, type Soon, type TurnBudget, assert } from "@kvs/env";
+import { type Clock, MemoryBudget, type Soon, type TurnBudget, assert } from "@kvs/env/internal";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../commit/batch-format.ts";
 import { type PastWrite } from "../commit/commit-log.ts";
 import {

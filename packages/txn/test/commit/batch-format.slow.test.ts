@@ -1,6 +1,6 @@
 import { ByteWriter, compareBytes } from "@kvs/codec";
 import { type Clock, TurnBudget, createRandom, isKvsError } from "@kvs/env";
-import { forEachSeed } from "@kvs/sim";
+import { forEachSeed } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 

@@ -1,7 +1,8 @@
-import { createRandom, sleep, writeFullyAt } from "@kvs/env";
+import { createRandom, sleep, writeFullyAt } from "@kvs/env/internal";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { BatchReader, type Store, type StoreOptions, type Timestamp } from "../../src/index.ts";
+import { BatchReader } from "../../src/commit/batch-format.ts";
+import { type Store, type StoreOptions, type Timestamp } from "../../src/index.ts";
 import { bytes, contentOf, newStorage, put, text, withStore } from "../fixture.ts";
 import { testProvider } from "../test-keys.ts";
 

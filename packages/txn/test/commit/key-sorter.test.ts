@@ -1,4 +1,4 @@
-import { createRandom, pick } from "@kvs/env";
+import { createRandom, pick } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { KeySorter } from "../../src/commit/key-sorter.ts";
 

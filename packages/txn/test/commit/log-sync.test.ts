@@ -1,5 +1,5 @@
 import { type Disk, type Environment, sleep } from "@kvs/env";
-import { type DiskCall, InstantWorld } from "@kvs/sim";
+import { type DiskCall, InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { Store, type StoreOptions } from "../../src/index.ts";

@@ -1,4 +1,4 @@
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { openEngine } from "../../src/open-store.ts";

@@ -11,7 +11,8 @@ import {
   RECORD_MINI,
   readMiniHead,
 } from "../../src/recovery/engine-record.ts";
-import { encodeBatch, type Mutation, type Store, type Timestamp } from "../../src/index.ts";
+import { encodeBatch } from "../../src/commit/batch-format.ts";
+import { type Mutation, type Store, type Timestamp } from "../../src/index.ts";
 import {
   bytes,
   contentOf,

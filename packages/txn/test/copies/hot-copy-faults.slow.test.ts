@@ -4,9 +4,9 @@ import {
   isKvsError,
   readFullyAt,
   writeFullyAt,
-} from "@kvs/env";
-import { BITMAP_BITS } from "@kvs/pager";
-import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
+} from "@kvs/env/internal";
+import { BITMAP_BITS } from "@kvs/pager/internal";
+import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { Checkpointer } from "../../src/recovery/checkpoint.ts";

@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { createRandom, isKvsError, sleep } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 
 import { repeats, seeds } from "../../../../tools/toolchain/seeds.ts";

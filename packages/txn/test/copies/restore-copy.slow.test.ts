@@ -1,7 +1,7 @@
 import { crc32 } from "@kvs/codec";
-import { type Environment, createRandom, pick } from "@kvs/env";
+import { type Environment, createRandom, pick } from "@kvs/env/internal";
 import { PAGE_BYTES } from "@kvs/pager";
-import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 
@@ -20,7 +20,7 @@ import {
   readFrames,
   wholeCopy,
 } from "../../src/copies/hot-copy-format.ts";
-import { dataKeysOf } from "../../src/index.ts";
+import { dataKeysOf } from "../../src/keys/key-ring.ts";
 import { copyOf, inPieces, restoreInto } from "../copy-fixture.ts";
 import { codeIs, contentOf, newStorage, put, withStore } from "../fixture.ts";
 import { testProvider } from "../test-keys.ts";

@@ -1,12 +1,7 @@
 import { ByteWriter } from "@kvs/codec";
 import { expect, test } from "vitest";
-import {
-  type DigestOptions,
-  MAIN_TREE,
-  type Mutation,
-  type RowDigest,
-  digestRows,
-} from "../../src/index.ts";
+import { type DigestOptions, type RowDigest, digestRows } from "../../src/copies/row-digest.ts";
+import { MAIN_TREE, type Mutation } from "../../src/index.ts";
 import { del, newStorage, put, withStore } from "../fixture.ts";
 import { SEALED } from "../sealed-fixture.ts";
 

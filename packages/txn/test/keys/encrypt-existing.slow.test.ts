@@ -1,9 +1,10 @@
 import { type Environment, createRandom } from "@kvs/env";
 import { Pager } from "@kvs/pager";
-import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
-import { KeyRing, type Store, type StoreOptions, storePaths } from "../../src/index.ts";
+import { KeyRing, type Store, type StoreOptions } from "../../src/index.ts";
+import { storePaths } from "../../src/store-files.ts";
 import { copyOf, restoreInto } from "../copy-fixture.ts";
 import { SMALL, codeIs, contentOf, del, newStorage, put, text, withStore } from "../fixture.ts";
 import { CANARY, SEALED, sing } from "../sealed-fixture.ts";

@@ -1,9 +1,10 @@
 import { type Cipher, type Ciphers, type Environment, KvsError, createRandom } from "@kvs/env";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 
-import { Store, type StoreOptions, listKeys, restoreCopy } from "../../src/index.ts";
+import { Store, type StoreOptions, restoreCopy } from "../../src/index.ts";
+import { listKeys } from "../../src/keys/key-ring.ts";
 import { FRAME_LOG, FRAME_PAGES } from "../../src/copies/hot-copy-format.ts";
 import { copyOf, inPieces, restoreInto } from "../copy-fixture.ts";
 import {

@@ -1,6 +1,12 @@
 import { crc32 } from "@kvs/codec";
-import { type DiskErrorCode, isKvsError, readFullyAt, writeFullyAt, yieldTurn } from "@kvs/env";
-import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
+import {
+  type DiskErrorCode,
+  isKvsError,
+  readFullyAt,
+  writeFullyAt,
+  yieldTurn,
+} from "@kvs/env/internal";
+import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { copyOf } from "../copy-fixture.ts";

@@ -1,5 +1,5 @@
-import { type Trace, createRandom, pick, sleep } from "@kvs/env";
-import { type DiskVerdict, type InstantWorldOptions, type SimStorage } from "@kvs/sim";
+import { type Trace, createRandom, pick, sleep } from "@kvs/env/internal";
+import { type DiskVerdict, type InstantWorldOptions, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { Writer } from "../copy-fixture.ts";

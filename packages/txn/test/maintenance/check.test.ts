@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
-import { PageView, bitOf, setBits, toPageId } from "@kvs/pager";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { PageView, bitOf, setBits, toPageId } from "@kvs/pager/internal";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { checkStore } from "../../src/maintenance/check.ts";

@@ -1,4 +1,4 @@
-import { type DiskErrorCode, createRandom, yieldTurn } from "@kvs/env";
+import { type DiskErrorCode, createRandom, yieldTurn } from "@kvs/env/internal";
 import { type DiskCall, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 

@@ -1,5 +1,5 @@
 import { type Clock, type Disk, type Environment, sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 
 import { History } from "../../src/history.ts";

@@ -1,6 +1,6 @@
 import { crc32 } from "@kvs/codec";
-import { type Random, createRandom, sleep, yieldTurn } from "@kvs/env";
-import { type InstantWorldOptions, type SimStorage } from "@kvs/sim";
+import { type Random, createRandom, sleep, yieldTurn } from "@kvs/env/internal";
+import { type InstantWorldOptions, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
 import { PAGE_BYTES, type Store } from "../../src/index.ts";

@@ -1,4 +1,4 @@
-import { createRandom, sleep, yieldTurn } from "@kvs/env";
+import { createRandom, sleep, yieldTurn } from "@kvs/env/internal";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 

@@ -1,5 +1,5 @@
-import { BITMAP_BITS } from "@kvs/pager";
-import { InstantWorld } from "@kvs/sim";
+import { BITMAP_BITS } from "@kvs/pager/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { Checkpointer } from "../../src/recovery/checkpoint.ts";

@@ -1,4 +1,4 @@
-import { type TraceFields, noTrace, sleep } from "@kvs/env";
+import { type TraceFields, noTrace, sleep } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test } from "vitest";
 

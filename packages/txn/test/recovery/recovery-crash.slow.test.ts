@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim";
+import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 

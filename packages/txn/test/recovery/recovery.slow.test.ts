@@ -1,6 +1,6 @@
 import { ByteWriter } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 

@@ -1,5 +1,5 @@
 import { type Environment, MemoryBudget, createRandom, isKvsError } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { beforeAll, expect, test } from "vitest";
 
 import { Store } from "../../src/index.ts";

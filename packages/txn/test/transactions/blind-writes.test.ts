@@ -1,7 +1,8 @@
 import { ByteSlabs } from "@kvs/codec";
-import { KvsError, yieldTurn } from "@kvs/env";
+import { KvsError, yieldTurn } from "@kvs/env/internal";
 import { expect, test } from "vitest";
-import { type Commit, type ReplicatedCommitLog, type Store, onePut } from "../../src/index.ts";
+import { type Commit, type ReplicatedCommitLog, type Store } from "../../src/index.ts";
+import { onePut } from "../../src/commit/batch-format.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 

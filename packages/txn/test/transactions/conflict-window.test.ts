@@ -1,7 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
-import { simpleCommitLog } from "../../src/index.ts";
+import { simpleCommitLog } from "../../src/commit/commit-log.ts";
 import { ConflictWindow, type WindowEntry } from "../../src/transactions/conflict-window.ts";
 import { lockKeyOf } from "../../src/transactions/lock-key.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";

@@ -1,11 +1,7 @@
 import { type Environment, KvsError, sleep } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import {
-  type Evaluation,
-  type Store,
-  type CatalogDependency,
-  simpleCommitLog,
-} from "../../src/index.ts";
+import { type Evaluation, type Store, type CatalogDependency } from "../../src/index.ts";
+import { simpleCommitLog } from "../../src/commit/commit-log.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 

@@ -1,12 +1,7 @@
 import { type Environment, sleep } from "@kvs/env";
 import { describe, expect, test } from "vitest";
-import {
-  MAIN_TREE,
-  type RowFilter,
-  type Store,
-  Transactions,
-  simpleCommitLog,
-} from "../../src/index.ts";
+import { MAIN_TREE, type RowFilter, type Store, Transactions } from "../../src/index.ts";
+import { simpleCommitLog } from "../../src/commit/commit-log.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 

@@ -1,6 +1,7 @@
 import { type Clock, KvsError, isKvsError, sleep } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { MAIN_TREE, type Transaction, Transactions, simpleCommitLog } from "../../src/index.ts";
+import { MAIN_TREE, type Transaction, Transactions } from "../../src/index.ts";
+import { simpleCommitLog } from "../../src/commit/commit-log.ts";
 import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
 
 const [HOT, OTHER] = [bytes("hot"), bytes("other")];

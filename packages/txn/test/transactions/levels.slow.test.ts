@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { type Anomaly, checkTransactions, isForbidden } from "@kvs/sim";
+import { type Anomaly, checkTransactions, isForbidden } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 

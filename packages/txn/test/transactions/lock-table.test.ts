@@ -1,4 +1,4 @@
-import { FreshMap, type KvsError, createRandom, isKvsError, pick } from "@kvs/env";
+import { FreshMap, type KvsError, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";

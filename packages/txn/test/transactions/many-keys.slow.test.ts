@@ -1,4 +1,4 @@
-import { type Clock, FreshMap, TurnBudget, sleep } from "@kvs/env";
+import { type Clock, FreshMap, TurnBudget, sleep } from "@kvs/env/internal";
 import { afterEach, expect, test, vi } from "vitest";
 import { type Store, type Transaction, Transactions } from "../../src/index.ts";
 import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";

@@ -2,7 +2,8 @@ import { type Clock, type Environment, MemoryBudget, createRandom, sleep } from 
 import { type DiskCall, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { type Store, simpleCommitLog } from "../../src/index.ts";
+import { type Store } from "../../src/index.ts";
+import { simpleCommitLog } from "../../src/commit/commit-log.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { txnError } from "../../src/txn-error.ts";
 import { bytes, codeIs, contentOf, newStorage, put, withStore } from "../fixture.ts";

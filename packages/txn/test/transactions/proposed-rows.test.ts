@@ -1,11 +1,8 @@
 import { KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import {
-  type CommitDependency,
-  UNORDERED,
-  type WriteCall,
-  simpleCommitLog,
-} from "../../src/index.ts";
+import { type CommitDependency, type WriteCall } from "../../src/index.ts";
+import { UNORDERED } from "../../src/transactions/autocommit-write.ts";
+import { simpleCommitLog } from "../../src/commit/commit-log.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, newStorage, put, text, withStore } from "../fixture.ts";
 

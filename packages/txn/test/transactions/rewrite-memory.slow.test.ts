@@ -1,6 +1,7 @@
 import { type Environment, MemoryBudget, TurnBudget, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { Store, Transactions, simpleCommitLog } from "../../src/index.ts";
+import { Store, Transactions } from "../../src/index.ts";
+import { simpleCommitLog } from "../../src/commit/commit-log.ts";
 import { SMALL, bytes, newStorage, put, withStore } from "../fixture.ts";
 
 const VALUE_BYTES = 100_000;

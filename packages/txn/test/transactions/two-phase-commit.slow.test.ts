@@ -1,8 +1,9 @@
 import { type Clock, type Environment, KvsError, createRandom, sleep } from "@kvs/env";
-import { InstantWorld, type InstantWorldOptions, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type InstantWorldOptions, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
-import { Store, simpleCommitLog } from "../../src/index.ts";
+import { Store } from "../../src/index.ts";
+import { simpleCommitLog } from "../../src/commit/commit-log.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { type Participant, TwoPhaseCommit } from "../../src/transactions/two-phase-commit.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";

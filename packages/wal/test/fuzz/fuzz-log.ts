@@ -10,9 +10,9 @@ import {
   noTestHooks,
   noTrace,
   pick,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { compareBytes, crc32 } from "@kvs/codec";
-import { SimStorage, instantContext, toyCiphers, toyCompressors } from "@kvs/sim";
+import { SimStorage, instantContext, toyCiphers, toyCompressors } from "@kvs/sim/internal";
 
 import { FragmentSealer } from "../../src/fragment-seal.ts";
 import { RecordCompressor } from "../../src/record-compression.ts";

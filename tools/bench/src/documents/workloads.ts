@@ -1,5 +1,5 @@
 /** What the rows of the suites `documents` and `mongodb` do. Each checks its results, the same way for every database. */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { untilIdle } from "../cpu.ts";
 import { runCallers } from "../load.ts";
 import { type Sample } from "../sample.ts";

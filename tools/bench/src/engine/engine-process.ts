@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type RunContext } from "../suite.ts";
 import {
   type TaskName,

@@ -1,8 +1,8 @@
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { type Random, assert, createRandom } from "@kvs/env";
-import { Store, type StoreOptions, storePaths } from "@kvs/txn";
+import { type Random, assert, createRandom } from "@kvs/env/internal";
+import { Store, type StoreOptions, storePaths } from "@kvs/txn/internal";
 import { cpuMicrosOf } from "../cpu.ts";
 import { runCallers, runCallersUntil } from "../load.ts";
 import { type LoopDelay, LoopDelayWatch } from "../loop-delay.ts";

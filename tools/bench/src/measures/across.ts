@@ -5,7 +5,7 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Database, type Transaction, transactionAcross } from "@kvs/protocol";
 import { runCallers } from "../load.ts";
 import { KvsServer } from "../servers/kvs-server.ts";

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { fileKeyProvider } from "@kvs/node";
 import { runCallers } from "../load.ts";
 import { type Sample } from "../sample.ts";

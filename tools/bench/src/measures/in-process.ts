@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { runCallers, runCallersUntil, runOnce, runSlices } from "../load.ts";
 import { encryptedPut } from "./encrypted-put.ts";
 import { PEERS, type Pairs, SHORT_PAIRS, type Subject, onStores } from "./store-measure.ts";

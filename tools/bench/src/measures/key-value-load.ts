@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Sample } from "../sample.ts";
 import { type KeyLoad, type KeyValues, type OpenKeyValues } from "../servers/key-values.ts";
 import { type Contender, type Measure } from "../suite.ts";

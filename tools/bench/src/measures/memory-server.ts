@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import type * as MemoryServers from "@kvs/memory-server-app";
 import type { Collection } from "mongodb";
 import { connectDriver } from "../documents/document-stores.ts";

@@ -11,7 +11,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "n
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
-import { assert, createRandom } from "@kvs/env";
+import { assert, createRandom } from "@kvs/env/internal";
 import { Mongod } from "@kvs/oracle-tool/mongod";
 import { connectDriver } from "../documents/document-stores.ts";
 import { runCallers } from "../load.ts";

@@ -1,5 +1,5 @@
 import { connect } from "@kvs/client";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { CITIES } from "../servers/cities.ts";
 import { importedFolder } from "../servers/import-runs.ts";
 import { KvsServer } from "../servers/kvs-server.ts";

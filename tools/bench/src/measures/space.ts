@@ -1,6 +1,6 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { createRandom, shuffle } from "@kvs/env";
+import { createRandom, shuffle } from "@kvs/env/internal";
 import { type OpenStore, type Pair } from "../stores/embedded-store.ts";
 import { openKvs } from "../stores/kvs-store.ts";
 import { LOAD_BATCH, load } from "../stores/loaded-store.ts";

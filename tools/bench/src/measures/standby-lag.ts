@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DelayingProxy } from "@kvs/chaos-tool/delaying-proxy";
 import { connect } from "@kvs/client";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Database } from "@kvs/protocol";
 import { type KeyLoad, type KvsKeyValues, openKvs } from "../servers/key-values.ts";
 import { KvsServer } from "../servers/kvs-server.ts";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { runCallers, runOnce } from "../load.ts";
 import { type Sample } from "../sample.ts";
 import { median } from "../statistics.ts";

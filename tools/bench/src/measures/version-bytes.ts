@@ -1,6 +1,6 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { assert, createRandom } from "@kvs/env";
+import { assert, createRandom } from "@kvs/env/internal";
 import { Store, type Transaction, Transactions } from "@kvs/txn";
 import { storeEnvironment } from "../shortcuts-off.ts";
 import { keyOf, randomValues } from "../stores/sample-pairs.ts";

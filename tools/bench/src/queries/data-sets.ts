@@ -1,5 +1,5 @@
 /** The collections of the suite `queries`. They follow from fixed seeds, so both servers get the same documents. */
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import type { Document, IndexSpecification } from "mongodb";
 
 export interface DataSet {

@@ -4,7 +4,7 @@ import {
   gatherSnapshot,
   type SnapshotStream,
   type StateMachine,
-} from "@kvs/raft";
+} from "@kvs/raft/internal";
 
 /** The cheapest state there is: how many commands it was given. Measures are of Raft, not of a state. */
 export class CountingMachine implements StateMachine {

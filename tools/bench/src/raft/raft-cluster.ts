@@ -8,7 +8,7 @@ import {
   MultiRaft,
   type RaftNode,
   type RaftSettings,
-} from "@kvs/raft";
+} from "@kvs/raft/internal";
 import { WalLogStore } from "@kvs/raft/wal";
 import { CountingMachine } from "./counting-machine.ts";
 

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { ANALYZERS_VERSION, analyzerOf, tokensOf } from "@kvs/search";
 import { ensureFile } from "../debian.ts";
 import { type RunContext } from "../suite.ts";

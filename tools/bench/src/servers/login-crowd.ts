@@ -5,8 +5,8 @@
  */
 import net from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connectWith } from "@kvs/client";
-import { type Environment, assert, hashesOf, isKvsError } from "@kvs/env";
+import { connectWith } from "@kvs/client/internal";
+import { type Environment, assert, hashesOf, isKvsError } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 
 /** A message to this program, which answers when all logins have ended. */

@@ -5,7 +5,7 @@ import { type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@kvs/client";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { launchChromium } from "./chromium.ts";
 import { type OpenKeyValues, keyCountOf, kvsKeyValues, loadKvs } from "./key-values.ts";
 import { KvsServer } from "./kvs-server.ts";

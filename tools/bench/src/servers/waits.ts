@@ -2,7 +2,7 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { SmallGets, sendHalfFrame } from "@kvs/chaos-tool/loads";
 import { type ConnectedDatabase, connect } from "@kvs/client";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import type { Db } from "mongodb";
 import { connectDriver } from "../documents/document-stores.ts";
 import { type Subject } from "../subjects.ts";

@@ -1,4 +1,4 @@
-import { type Environment, type File, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from "@kvs/env";
+import { type Environment, type File, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { EchoPair } from "../echo-pair.ts";
 import { GroupCommitter } from "../group-committer.ts";

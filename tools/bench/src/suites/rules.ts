@@ -1,6 +1,6 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import type { Database } from "@kvs/protocol";
 import { runCallers } from "../load.ts";
 import { heavyUserMeasures } from "../servers/heavy-user.ts";

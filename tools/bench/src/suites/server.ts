@@ -1,5 +1,5 @@
 import { connect } from "@kvs/client";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type Transaction } from "@kvs/protocol";
 import { mainThreadMicrosOf } from "../cpu.ts";
 import { runCallers } from "../load.ts";

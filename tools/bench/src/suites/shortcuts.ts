@@ -1,7 +1,7 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { type ConnectedDatabase, connect } from "@kvs/client";
-import { MemoryDisk, type ShortcutName, shortcutNames } from "@kvs/env";
+import { MemoryDisk, type ShortcutName, shortcutNames } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { open } from "@kvs/query";
 import { Store } from "@kvs/txn";

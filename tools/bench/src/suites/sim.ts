@@ -1,4 +1,4 @@
-import { type Connection, type Environment, type File, assert, sleep } from "@kvs/env";
+import { type Connection, type Environment, type File, assert, sleep } from "@kvs/env/internal";
 import { Simulation } from "@kvs/sim";
 import { cpuMicrosOf } from "../cpu.ts";
 import { type Sample } from "../sample.ts";

@@ -1,6 +1,6 @@
 import { open } from "node:fs/promises";
 import { join } from "node:path";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { openWal } from "@kvs/wal/node";
 import { GroupCommitter } from "../group-committer.ts";
 import { runCallers } from "../load.ts";

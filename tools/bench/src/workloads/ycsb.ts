@@ -1,5 +1,5 @@
 /** YCSB's core workloads, with the defaults of its `CoreWorkload` and the shares of its files `workloada` to `workloadf`. */
-import { type Random, assert, createRandom, pick, unreachable } from "@kvs/env";
+import { type Random, assert, createRandom, pick, unreachable } from "@kvs/env/internal";
 import { runCallers } from "../load.ts";
 import { type Sample } from "../sample.ts";
 import { type RunContext } from "../suite.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as wait } from "node:timers/promises";
-import { type ClientOptions, type ConnectedDatabase, connectWith } from "@kvs/client";
+import { type ClientOptions, type ConnectedDatabase, connectWith } from "@kvs/client/internal";
 import { type Environment, isKvsError } from "@kvs/env";
 
 /** All that a healthy cluster does is done by then, however busy the machine is. */

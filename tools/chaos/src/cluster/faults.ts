@@ -1,5 +1,5 @@
 import { setTimeout as wait } from "node:timers/promises";
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { CLIENTS, type Fleet, NODES, type NodeName } from "./fleet.ts";
 
 /** How often in a row all connections break, and the longest pause between. */

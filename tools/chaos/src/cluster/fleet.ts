@@ -5,7 +5,7 @@ import { type ConnectedDatabase } from "@kvs/client";
 import { type DocumentValue } from "@kvs/codec";
 import { type Environment } from "@kvs/env";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
-import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
+import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol/internal";
 import { type HealthReport } from "@kvs/server";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { findProgram } from "../find-program.ts";

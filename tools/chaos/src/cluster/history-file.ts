@@ -1,12 +1,12 @@
 import { appendFileSync, writeFileSync } from "node:fs";
-import { unreachable } from "@kvs/env";
+import { unreachable } from "@kvs/env/internal";
 import {
   type HistoryCall,
   type HistoryEvent,
   type HistoryKey,
   type MicroOperation,
   formatHistory,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 
 /**
  * Writes the histories of several databases, one after the other, as one: keys get the name of their database before

@@ -1,7 +1,7 @@
 import { createNodeEnvironment } from "@kvs/node";
 import { type Database } from "@kvs/protocol";
 import { Store } from "@kvs/txn";
-import { findStoppedNode } from "@kvs/server";
+import { findStoppedNode } from "@kvs/server/internal";
 import { findDifference, rowsOf } from "@kvs/simulator-tool";
 import { type Fleet, NODES, PATIENCE_MS, WITNESS } from "./fleet.ts";
 

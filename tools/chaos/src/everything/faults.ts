@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as wait } from "node:timers/promises";
-import { type Random, pick } from "@kvs/env";
-import { versionOfMoment } from "@kvs/protocol";
+import { type Random, pick } from "@kvs/env/internal";
+import { versionOfMoment } from "@kvs/protocol/internal";
 import { type Tally } from "../tally.ts";
 import { type Load } from "./load.ts";
 import { type Machine, type Program } from "./machine.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { isKvsError } from "@kvs/env";
 import { type PromotionResult } from "@kvs/protocol";
-import { type LogEnd } from "@kvs/server/backup";
+import { type LogEnd } from "@kvs/server/backup/internal";
 import { note } from "../tally.ts";
 import { type Fault, type Stage, namesOf } from "./faults.ts";
 import { judgeFork } from "./fork.ts";

@@ -1,4 +1,4 @@
-import { isKvsError, shuffle } from "@kvs/env";
+import { isKvsError, shuffle } from "@kvs/env/internal";
 import { FAULTS, type Fault } from "../cluster/faults.ts";
 import { Fleet } from "../cluster/fleet.ts";
 import { HistoryFile } from "../cluster/history-file.ts";

@@ -13,7 +13,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { shuffle } from "@kvs/env";
+import { shuffle } from "@kvs/env/internal";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
 import { bundleProgram } from "@kvs/released-tool/bundle-program";
 import { PREVIOUS_RELEASE, ReleasedProgram, whyAbsent } from "@kvs/released-tool/released-program";

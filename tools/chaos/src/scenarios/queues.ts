@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { type Random, ignoreFailure, isKvsError, shuffle } from "@kvs/env";
+import { type Random, ignoreFailure, isKvsError, shuffle } from "@kvs/env/internal";
 import { type Database } from "@kvs/protocol";
 import { CLIENTS, Fleet, PATIENCE_MS, WITNESS, urlOf } from "../cluster/fleet.ts";
 import { until } from "../everything/until.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type Key, compareKeys } from "@kvs/codec";
+import { type Key, compareKeys } from "@kvs/codec/internal";
 import { type ConformanceCase } from "../conformance-case.ts";
 import { expectError } from "../expect-error.ts";
 import { collect, keysOf, wait } from "../walks.ts";

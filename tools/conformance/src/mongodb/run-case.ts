@@ -1,6 +1,6 @@
 import { deepStrictEqual } from "node:assert";
 import { inspect } from "node:util";
-import { type DocumentValue, Timestamp, entriesOf, isDocument, toExact } from "@kvs/codec";
+import { type DocumentValue, Timestamp, entriesOf, isDocument, toExact } from "@kvs/codec/internal";
 import { type Database } from "@kvs/protocol";
 import { Driver, type Failure } from "./driver.ts";
 import { type GoldenCase } from "./golden-case.ts";

@@ -1,5 +1,5 @@
 /** Makes a call through one protocol. Only answers of the same protocol are compared, so each has its own form. */
-import { toJson } from "@kvs/codec";
+import { toJson } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import type { Collection, RuledDatabase } from "@kvs/protocol";
 import { type Db, MongoServerError } from "mongodb";

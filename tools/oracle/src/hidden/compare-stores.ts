@@ -3,7 +3,7 @@
  * same in the first two, and equal those of an administrator in the third.
  */
 import type { DocumentValue } from "@kvs/codec";
-import { ignoreFailure } from "@kvs/env";
+import { ignoreFailure } from "@kvs/env/internal";
 import type { Database } from "@kvs/protocol";
 import { show } from "../show.ts";
 import type { Outcome } from "./callers.ts";

@@ -2,8 +2,8 @@
  * Turns the oracle's scenarios into cases for a ruled caller. Ada is in the teams `red` and `green`. The calls avoid what the
  * guide lists as refused or as a leak: they have no collation, leave no order open, and insert no hidden id or unique key.
  */
-import { type DocumentValue, documentOf, entriesIn } from "@kvs/codec";
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type DocumentValue, documentOf, entriesIn } from "@kvs/codec/internal";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import type { DocumentRules } from "@kvs/protocol";
 import { type Kind, drawOfKind } from "../draw-scenario.ts";
 import {

@@ -1,6 +1,6 @@
 /** The forms of rules. Each shows the teams `red` and `green`, and hides `blue` and `black`. */
 import { ObjectId } from "@kvs/codec";
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import type { DocumentRules } from "@kvs/protocol";
 
 export const FORMS = ["longLookup", "visitor", "operations", "time", "objectId", "plain"] as const;

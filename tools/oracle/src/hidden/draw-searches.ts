@@ -1,6 +1,6 @@
 /** Queries that an index of words, places or vectors answers. Their answers include scores, highlights and errors. */
 import type { DocumentValue } from "@kvs/codec";
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import type { RuledCall } from "./draw-case.ts";
 
 const WORDS = "apple apricot apply berry cherry hide hidden plum".split(" ");

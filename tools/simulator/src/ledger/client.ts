@@ -1,4 +1,4 @@
-import { type Connection, type Environment, isKvsError, pick, sleep } from "@kvs/env";
+import { type Connection, type Environment, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type LedgerHistory } from "./ledger-history.ts";
 import { type Answer, type Request, decodeMessage, encodeMessage } from "./message.ts";
 import { type LedgerStatus } from "./node.ts";

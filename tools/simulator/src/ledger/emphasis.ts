@@ -1,4 +1,4 @@
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type DiskFaultPlan, type LinkSettings } from "@kvs/sim";
 
 /** Failures that a node must endure or end by. */

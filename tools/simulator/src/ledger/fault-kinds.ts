@@ -1,4 +1,4 @@
-import { type DiskFaultKind, allowedKinds } from "@kvs/sim";
+import { type DiskFaultKind, allowedKinds } from "@kvs/sim/internal";
 
 /** All kinds of the disk; the compiler says which one is missing. */
 const DISK_KINDS: Readonly<Record<DiskFaultKind, true>> = {

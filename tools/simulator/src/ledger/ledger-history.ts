@@ -7,7 +7,7 @@ import {
   registerModel,
   registerOperations,
   validateHistory,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 
 /** One open operation on a register. */
 export interface LedgerCall {

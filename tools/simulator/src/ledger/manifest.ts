@@ -1,5 +1,11 @@
 import { crc32 } from "node:zlib";
-import { type Disk, type Environment, isKvsError, readFullyAt, writeFullyAt } from "@kvs/env";
+import {
+  type Disk,
+  type Environment,
+  isKvsError,
+  readFullyAt,
+  writeFullyAt,
+} from "@kvs/env/internal";
 
 /** The folder of a node's files. */
 export const LEDGER_FOLDER = "ledger";

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { type Environment, isKvsError, writeFullyAt } from "@kvs/env";
+import { type Environment, isKvsError, writeFullyAt } from "@kvs/env/internal";
 import { LEDGER_FOLDER, readWhole } from "./manifest.ts";
 
 const NOTES_PATH = `${LEDGER_FOLDER}/notes`;

@@ -1,4 +1,4 @@
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import {
   type DiskCall,
   type DiskVerdict,

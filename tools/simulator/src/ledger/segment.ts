@@ -6,7 +6,7 @@ import {
   isKvsError,
   readFullyAtSync,
   writeFullyAt,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { LEDGER_FOLDER, readWhole } from "./manifest.ts";
 import { persist } from "./persist.ts";
 import { type LedgerRecord, decodeRecord, encodeRecord } from "./record.ts";

@@ -9,7 +9,7 @@
  *       16     …  text       UTF-8; the rest of the slot is zero
  */
 import { crc32 } from "node:zlib";
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** Less than a sector, so that torn writes cut between records, and records share sectors. */
 export const SLOT_BYTES = 192;

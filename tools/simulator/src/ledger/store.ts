@@ -1,4 +1,11 @@
-import { type Environment, type FileLock, KvsError, assert, isKvsError, sleep } from "@kvs/env";
+import {
+  type Environment,
+  type FileLock,
+  KvsError,
+  assert,
+  isKvsError,
+  sleep,
+} from "@kvs/env/internal";
 import { type Recovery, copyUnsecured, findEarlierLives, removeOthers } from "./earlier-lives.ts";
 import { LEDGER_FOLDER, type Manifest, writeManifest } from "./manifest.ts";
 import { persist } from "./persist.ts";

@@ -1,4 +1,4 @@
-import { allowedKinds } from "@kvs/sim";
+import { allowedKinds } from "@kvs/sim/internal";
 import { type Scenario } from "../scenario.ts";
 import { AcrossRun } from "./across/across-run.ts";
 

@@ -1,4 +1,4 @@
-import { allowedKinds } from "@kvs/sim";
+import { allowedKinds } from "@kvs/sim/internal";
 import { type Scenario } from "../scenario.ts";
 import { CLIENT_FAULT, SILENT_CLIENT_FAULT } from "./cluster/client-trouble.ts";
 import { ClusterRun } from "./cluster/cluster-run.ts";

@@ -1,5 +1,11 @@
-import { type Random, isKvsError, pick } from "@kvs/env";
-import { NO_FAULTS, type Nemesis, Simulation, drawFaultPlan, startNemesis } from "@kvs/sim";
+import { type Random, isKvsError, pick } from "@kvs/env/internal";
+import {
+  NO_FAULTS,
+  type Nemesis,
+  Simulation,
+  drawFaultPlan,
+  startNemesis,
+} from "@kvs/sim/internal";
 import { type ClientPlan, runClient } from "../ledger/client.ts";
 import { harmOf } from "../ledger/disk-harm.ts";
 import { HONEST_LINK, callsOf, drawEmphasis } from "../ledger/emphasis.ts";

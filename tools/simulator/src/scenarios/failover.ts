@@ -6,7 +6,7 @@
  * shortly before a loss on, since their writes take most of a simulation's time.
  */
 import { type ConnectedDatabase } from "@kvs/client";
-import { type Random, shuffle } from "@kvs/env";
+import { type Random, shuffle } from "@kvs/env/internal";
 import { type Scenario, type SeedOptions, type SeedResult } from "../scenario.ts";
 import { GrownCluster, OPERATOR } from "./nodes/grown-cluster.ts";
 

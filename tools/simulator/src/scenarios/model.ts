@@ -1,4 +1,4 @@
-import { allowedKinds } from "@kvs/sim";
+import { allowedKinds } from "@kvs/sim/internal";
 import { type Scenario, type SeedOptions, type SeedResult } from "../scenario.ts";
 import { type ClusterOverrides } from "./cluster/cluster-knobs.ts";
 import { ClusterRun } from "./cluster/cluster-run.ts";

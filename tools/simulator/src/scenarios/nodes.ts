@@ -7,8 +7,8 @@
  *   verify     the product compares all copies, as it does again at the end
  *   loss       one node after the other dies for good, until three are left; then the dead ones are removed
  */
-import { newestFormat } from "@kvs/codec";
-import { type Environment, type Random, pick, shuffle } from "@kvs/env";
+import { newestFormat } from "@kvs/codec/internal";
+import { type Environment, type Random, pick, shuffle } from "@kvs/env/internal";
 import { type ConnectedDatabase } from "@kvs/client";
 import { type Scenario, type SeedOptions, type SeedResult } from "../scenario.ts";
 import { ClusterClient } from "./cluster/cluster-client.ts";

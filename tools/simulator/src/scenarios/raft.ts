@@ -1,4 +1,4 @@
-import { allowedKinds } from "@kvs/sim";
+import { allowedKinds } from "@kvs/sim/internal";
 import { type Scenario } from "../scenario.ts";
 import { RaftRun } from "./raft/raft-run.ts";
 import { SEEDS_PER_STRESS, STRESS_FAULTS } from "./stress.ts";

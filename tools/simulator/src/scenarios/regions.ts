@@ -1,4 +1,4 @@
-import { allowedKinds } from "@kvs/sim";
+import { allowedKinds } from "@kvs/sim/internal";
 import { type Scenario } from "../scenario.ts";
 import { ROLLING_FAULT } from "./cluster/rolling-restart.ts";
 import { FLOOD_FAULT } from "./disk-space.ts";

@@ -9,7 +9,7 @@
  * 3. A counter that every transaction raises equals the number of their marks.
  * 4. No call has failed, unless the disk has failed or its process has found no owner for half a minute.
  */
-import { type Environment, isKvsError, pick, sleep } from "@kvs/env";
+import { type Environment, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type Database, ExecutorDatabase } from "@kvs/protocol";
 import { SharedFolder } from "@kvs/sharing";
 import {
@@ -19,7 +19,7 @@ import {
   allowedKinds,
   drawFaultPlan,
   startNemesis,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import { type Scenario, type SeedOptions, type SeedResult } from "../scenario.ts";
 
 const PROCESSES = 3;

@@ -1,4 +1,4 @@
-import { allowedKinds } from "@kvs/sim";
+import { allowedKinds } from "@kvs/sim/internal";
 import { type Scenario } from "../scenario.ts";
 import { TARGET_FAULTS } from "./backup/faulty-target.ts";
 import { REGION_FAULT } from "./regions/region-cuts.ts";

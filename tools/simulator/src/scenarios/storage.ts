@@ -1,4 +1,4 @@
-import { allowedKinds } from "@kvs/sim";
+import { allowedKinds } from "@kvs/sim/internal";
 import {
   CRASH_IMAGES,
   CRASH_POINTS,

@@ -1,4 +1,4 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { type SimHost, type Simulation } from "@kvs/sim";
 
 const SLOW_SYNCS_FAULT = "disk.slow-syncs";

@@ -1,4 +1,9 @@
-import { formatHistory, type HistoryCall, type HistoryEvent, HistoryRecorder } from "@kvs/sim";
+import {
+  formatHistory,
+  type HistoryCall,
+  type HistoryEvent,
+  HistoryRecorder,
+} from "@kvs/sim/internal";
 
 /** One open operation. */
 export interface TimedCall {

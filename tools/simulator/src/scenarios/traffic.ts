@@ -4,7 +4,7 @@
  * Requests arrive at random moments, each in a turn of its own, as those of many clients do. Turns take no time in a
  * simulation, so it batches less than a real server, and counts more messages.
  */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type ReadOptions } from "@kvs/protocol";
 import { type RaftNode, payloadAt } from "@kvs/raft";
 import { type Scenario, type SeedOptions, type SeedResult } from "../scenario.ts";

@@ -8,7 +8,7 @@ import {
   locationText,
   memberAdvice,
   survivalText,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Health, Watched, WatchedNode } from "./cluster-watch.ts";
 
 export interface ClusterView {

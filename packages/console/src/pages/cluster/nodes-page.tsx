@@ -1,4 +1,4 @@
-import { returnNotice } from "@kvs/protocol";
+import { returnNotice } from "@kvs/protocol/internal";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Badge, type BadgeProps } from "../../ui/badge.tsx";

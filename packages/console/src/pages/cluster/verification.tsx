@@ -5,7 +5,7 @@ import {
   type VerifyReport,
   type VerifyStatus,
   findingsOfCopy,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type VNode } from "preact";
 import { useRef } from "preact/hooks";
 import { type Api } from "../../api/api.ts";

@@ -1,5 +1,5 @@
 /** Updates or deletes the selected documents, or all that match the filter, in one commit. The user sees their count and some of them first. */
-import { type AnyDocument, type DocumentValue, memberOf } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, memberOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";

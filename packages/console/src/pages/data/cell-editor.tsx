@@ -1,4 +1,4 @@
-import { type DocumentValue, memberOf } from "@kvs/codec";
+import { type DocumentValue, memberOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type CollectionOptions } from "../../api/collection-options.ts";

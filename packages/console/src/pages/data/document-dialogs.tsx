@@ -1,4 +1,4 @@
-import { type AnyDocument, isDocument, memberOf } from "@kvs/codec";
+import { type AnyDocument, isDocument, memberOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type CollectionOptions } from "../../api/collection-options.ts";

@@ -1,5 +1,5 @@
 /** Reads the rows of a query. A row of the past gets a note on what became of its document, and a row of `$near` one with its distance. */
-import { type AnyDocument, documentOf, entriesOf, memberOf, toPlain } from "@kvs/codec";
+import { type AnyDocument, documentOf, entriesOf, memberOf, toPlain } from "@kvs/codec/internal";
 import { type Api, type Page } from "../../api/api.ts";
 import {
   type CollectionName,

@@ -1,4 +1,4 @@
-import { type AnyDocument, type BsonType, bsonTypeOf, memberOf } from "@kvs/codec";
+import { type AnyDocument, type BsonType, bsonTypeOf, memberOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useCallback, useRef, useState } from "preact/hooks";
 import { changeQuery } from "../../app/route.ts";

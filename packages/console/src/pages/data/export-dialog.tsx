@@ -1,4 +1,4 @@
-import { type AnyDocument, toJson } from "@kvs/codec";
+import { type AnyDocument, toJson } from "@kvs/codec/internal";
 import {
   BYTE_ORDER_MARK,
   CsvWriter,
@@ -6,7 +6,7 @@ import {
   FEATURES_BEFORE,
   columnsOf,
   featureOf,
-} from "@kvs/transfer";
+} from "@kvs/transfer/internal";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Api, type Page } from "../../api/api.ts";

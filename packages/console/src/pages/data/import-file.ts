@@ -6,7 +6,7 @@ import {
   memberOf,
   toHex,
   utf8Length,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { KvsError } from "@kvs/env";
 import {
   type Column,
@@ -20,7 +20,7 @@ import {
   type Tally,
   readSource,
   spreadProperties,
-} from "@kvs/transfer";
+} from "@kvs/transfer/internal";
 import { isApiError } from "../../api/api-error.ts";
 import { type Api, type Page } from "../../api/api.ts";
 import { type CollectionOptions, loadOptions } from "../../api/collection-options.ts";

@@ -1,5 +1,5 @@
 import { isKvsError } from "@kvs/env";
-import { type ExistingPolicy, TakenId } from "@kvs/transfer";
+import { type ExistingPolicy, TakenId } from "@kvs/transfer/internal";
 import { type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "../../api/api-error.ts";

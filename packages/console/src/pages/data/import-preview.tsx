@@ -1,5 +1,11 @@
 /** What a file would become, and the options that change it. */
-import { type AnyDocument, type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
 import { type ColumnType, type SourceFormat } from "@kvs/transfer";
 import { type ComponentChildren, type VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";

@@ -1,4 +1,4 @@
-import { type AnyDocument, memberOf } from "@kvs/codec";
+import { type AnyDocument, memberOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useAction, useClosing } from "../../api/use-action.ts";

@@ -1,4 +1,4 @@
-import { type AnyDocument, entriesOf } from "@kvs/codec";
+import { type AnyDocument, entriesOf } from "@kvs/codec/internal";
 import { type ComponentChildren, type VNode } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { type CollectionName } from "../../api/documents.ts";

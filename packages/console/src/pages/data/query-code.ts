@@ -6,7 +6,7 @@ import {
   type RegularExpression,
   UUID,
   bsonTypeOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type CollectionName } from "../../api/documents.ts";
 import { type Spelling, printName, printScalar, printValue } from "../../values/print-value.ts";
 

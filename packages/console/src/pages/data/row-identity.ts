@@ -7,7 +7,7 @@ import {
   isDocument,
   memberOf,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type CollectionOptions } from "../../api/collection-options.ts";
 import { exactBody } from "../../api/documents.ts";
 

@@ -1,4 +1,10 @@
-import { type AnyDocument, type DocumentValue, documentOf, entriesOf, memberOf } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  memberOf,
+} from "@kvs/codec/internal";
 import { isApiError } from "../../api/api-error.ts";
 import { areSame } from "../../values/changes.ts";
 import { type Stored, type Versioned } from "./stored.ts";

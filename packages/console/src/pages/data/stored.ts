@@ -1,5 +1,11 @@
 /** Reads and writes one document or one key. A change names the version that it has seen, and happens once however often it is sent. */
-import { type AnyDocument, type DocumentValue, isDocument, memberOf, toPlain } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  isDocument,
+  memberOf,
+  toPlain,
+} from "@kvs/codec/internal";
 import type { TimeSeriesOptions } from "@kvs/protocol";
 import { ApiError, isApiError } from "../../api/api-error.ts";
 import { type Answer, type Api, type CallOptions, path } from "../../api/api.ts";

@@ -8,7 +8,7 @@ import {
   isDocument,
   memberOf,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { NUMBER_TYPES } from "../../values/numbers.ts";
 import { printBare } from "../../values/print-value.ts";
 import { foldedVector, isVector } from "../../values/vectors.ts";

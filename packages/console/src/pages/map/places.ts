@@ -1,5 +1,11 @@
 /** Finds the locations in documents, and the center of a `$near` in a filter. Stored values may be anything, so nothing here throws. */
-import { type AnyDocument, type DocumentValue, Double, bsonTypeOf, entriesIn } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  Double,
+  bsonTypeOf,
+  entriesIn,
+} from "@kvs/codec/internal";
 import { NUMBER_TYPES } from "../../values/numbers.ts";
 import { type Fields } from "../../values/completions.ts";
 import { preview } from "../../values/print-value.ts";

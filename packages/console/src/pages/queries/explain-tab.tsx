@@ -1,4 +1,4 @@
-import { entriesOf } from "@kvs/codec";
+import { entriesOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type CollectionName, collectionPath, exactBody, stoppable } from "../../api/documents.ts";

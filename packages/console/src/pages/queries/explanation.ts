@@ -7,7 +7,7 @@ import {
   type IndexRead,
   describeBounds,
   describeSearch,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { formatCount } from "../../ui/format.ts";
 import { printName } from "../../values/print-value.ts";
 

@@ -1,4 +1,4 @@
-import { type AnyDocument, type DocumentValue, entriesIn, entriesOf } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, entriesIn, entriesOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { messageOf } from "../../api/api-error.ts";

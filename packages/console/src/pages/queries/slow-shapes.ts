@@ -1,4 +1,4 @@
-import { type AnyDocument, entriesOf } from "@kvs/codec";
+import { type AnyDocument, entriesOf } from "@kvs/codec/internal";
 import type { SlowQuery } from "@kvs/protocol";
 import { printLine } from "../../values/print-value.ts";
 

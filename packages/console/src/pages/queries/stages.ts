@@ -1,5 +1,11 @@
 /** The stages of the pipeline builder as they are typed, and the pipeline that they make. */
-import { type AnyDocument, type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
 import { printLine, printValue } from "../../values/print-value.ts";
 import { BadValue, readValue } from "../../values/read-value.ts";
 

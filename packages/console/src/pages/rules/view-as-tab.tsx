@@ -1,4 +1,4 @@
-import { type AnyDocument, type DocumentValue, memberOf } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, memberOf } from "@kvs/codec/internal";
 import type { RuleVerdict, RulesExplanation } from "@kvs/protocol";
 import { type VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";

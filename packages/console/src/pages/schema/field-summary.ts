@@ -1,5 +1,11 @@
 /** Counts the fields and types of a sample of documents, and drafts a schema that the sample satisfies. */
-import { type BsonType, type DocumentValue, bsonTypeOf, documentOf, entriesIn } from "@kvs/codec";
+import {
+  type BsonType,
+  type DocumentValue,
+  bsonTypeOf,
+  documentOf,
+  entriesIn,
+} from "@kvs/codec/internal";
 import { NUMBER_TYPES } from "../../values/numbers.ts";
 
 /** Documents that use names as keys would have a field for each key. */

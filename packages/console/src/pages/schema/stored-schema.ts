@@ -1,5 +1,5 @@
 /** The requests of the Schema tab. */
-import { type DocumentValue, fromJson } from "@kvs/codec";
+import { type DocumentValue, fromJson } from "@kvs/codec/internal";
 import type {
   CollectionDescription,
   Declaration,

@@ -1,5 +1,5 @@
 /** What the search asks the server. Each request is a pipeline, so it needs only the right `find`. */
-import { type AnyDocument, type DocumentValue, memberOf, toPlain } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, memberOf, toPlain } from "@kvs/codec/internal";
 import { type Api } from "../../api/api.ts";
 import { type CollectionName, stoppable } from "../../api/documents.ts";
 import { printLine } from "../../values/print-value.ts";

@@ -1,4 +1,4 @@
-import { type AnyDocument, entriesOf } from "@kvs/codec";
+import { type AnyDocument, entriesOf } from "@kvs/codec/internal";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type CollectionName } from "../../api/documents.ts";

@@ -6,7 +6,7 @@ import {
   entriesOf,
   memberOf,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { BadValue, readValue } from "../../values/read-value.ts";
 import type { IndexDescription, SearchHighlight } from "@kvs/protocol";
 

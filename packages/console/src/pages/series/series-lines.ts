@@ -1,5 +1,5 @@
 /** Asks the server for the lines of a chart: one value for each series and each interval of time. */
-import { type AnyDocument, type DocumentValue, memberOf, toPlain } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, memberOf, toPlain } from "@kvs/codec/internal";
 import type { TimeSeriesOptions } from "@kvs/protocol";
 import { type Api } from "../../api/api.ts";
 import { type CollectionName, findPage } from "../../api/documents.ts";

@@ -1,4 +1,4 @@
-import { type CancelSignal, throwIfCanceled } from "@kvs/env";
+import { type CancelSignal, throwIfCanceled } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import type { VerifyReport } from "../../data/verification.ts";

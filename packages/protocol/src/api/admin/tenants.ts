@@ -1,5 +1,5 @@
-import { decodeBase64, toHex } from "@kvs/codec";
-import { type Environment, hashesOf, isKvsError, quote } from "@kvs/env";
+import { decodeBase64, toHex } from "@kvs/codec/internal";
+import { type Environment, hashesOf, isKvsError, quote } from "@kvs/env/internal";
 import { type Executor, PLAIN } from "../../executors/executor.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import type { TenantChanged } from "../../requests/tenant-requests.ts";

@@ -1,5 +1,5 @@
-import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, type Hashes, hashesOf } from "@kvs/env";
+import { encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, type Hashes, hashesOf } from "@kvs/env/internal";
 import { checkAccountChange } from "../../security/account-change.ts";
 import type { AccountLists } from "../../requests/account-requests.ts";
 import type {

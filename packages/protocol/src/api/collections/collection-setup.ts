@@ -5,8 +5,8 @@ import {
   decodeDocument,
   encodeDocument,
   toExact,
-} from "@kvs/codec";
-import { ignoreFailure, isKvsError } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { ignoreFailure, isKvsError } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { type Collection, type CollectionOptions, ExecutorCollection } from "./collection.ts";
 import { Encoded, keyBytes } from "../../data/encoded.ts";

@@ -4,8 +4,8 @@ import {
   encodeDocument,
   memberOf,
   toPlain,
-} from "@kvs/codec";
-import { type CancelSignal, isKvsError, throwIfCanceled } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type CancelSignal, isKvsError, throwIfCanceled } from "@kvs/env/internal";
 import { exact } from "../../executors/exact-reads.ts";
 import { type Executor, PLAIN } from "../../executors/executor.ts";
 import { Encoded, objectOf } from "../../data/encoded.ts";

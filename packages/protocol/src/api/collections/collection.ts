@@ -1,4 +1,9 @@
-import { type DocumentObject, type DocumentValue, encodeDocument, toPlain } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  encodeDocument,
+  toPlain,
+} from "@kvs/codec/internal";
 import { exactReads } from "../../executors/exact-reads.ts";
 import type { LiveReaders } from "../live/live-query.ts";
 import {

@@ -1,6 +1,11 @@
 import type { DocumentObject } from "@kvs/codec";
-import { type CancelSignal, isKvsError, orCanceled, throwIfCanceled } from "@kvs/env";
-import { endable } from "@kvs/env/internal";
+import {
+  type CancelSignal,
+  endable,
+  isKvsError,
+  orCanceled,
+  throwIfCanceled,
+} from "@kvs/env/internal";
 import { refuseCallback } from "../../base/arguments.ts";
 import { withCallerStack } from "../caller-stack.ts";
 import { type FoundDocument, objectOf } from "../../data/encoded.ts";

@@ -1,5 +1,11 @@
-import { type DocumentValue, bsonTypeOf, isDocument, toExact, utf8Length } from "@kvs/codec";
-import { KvsError, describeValue } from "@kvs/env";
+import {
+  type DocumentValue,
+  bsonTypeOf,
+  isDocument,
+  toExact,
+  utf8Length,
+} from "@kvs/codec/internal";
+import { KvsError, describeValue } from "@kvs/env/internal";
 import { describeGiven } from "../../base/arguments.ts";
 import { FIND_QUERY } from "../../data/query-spelling.ts";
 import { protocolError } from "../../base/protocol-error.ts";

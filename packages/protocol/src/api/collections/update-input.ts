@@ -1,4 +1,4 @@
-import { isDocument } from "@kvs/codec";
+import { isDocument } from "@kvs/codec/internal";
 import { describeGiven } from "../../base/arguments.ts";
 import { QUERY_DEPTH_MAX } from "../../base/limits.ts";
 import { protocolError } from "../../base/protocol-error.ts";

@@ -5,7 +5,7 @@ import {
   encodeDocument,
   isEncodedObject,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { KvsError } from "@kvs/env";
 import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
 import type { FindQuery } from "../../data/query-spelling.ts";

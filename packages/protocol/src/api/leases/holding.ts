@@ -23,7 +23,7 @@ import {
   isKvsError,
   scheduleUpkeep,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
 import { TRANSACTION_TIMEOUT_MS } from "../../base/limits.ts";
 import { type RetryOptions, checkRetryOptions } from "../../data/transaction-options.ts";

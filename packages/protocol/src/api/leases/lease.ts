@@ -9,7 +9,7 @@
  *
  * Format: docs/formats/queues.md.
  */
-import { digestOf, encodeUtf8, utf8Length } from "@kvs/codec";
+import { digestOf, encodeUtf8, utf8Length } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   CancelSource,
@@ -24,7 +24,7 @@ import {
   throwIfCanceled,
   within,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { handleClosed, protocolError } from "../../base/protocol-error.ts";

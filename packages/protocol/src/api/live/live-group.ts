@@ -18,7 +18,7 @@ import {
   isKvsError,
   orCanceled,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   LIVE_GROUP_MAX,
   LIVE_WAIT_MS,

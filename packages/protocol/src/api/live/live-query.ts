@@ -1,7 +1,12 @@
 /** The reader of a live query. It keeps the result, and polls for what follows it (live-requests.ts). */
 import type { DocumentObject } from "@kvs/codec";
-import { type CancelSignal, CancelSource, type Clock, isKvsError } from "@kvs/env";
-import { endable } from "@kvs/env/internal";
+import {
+  type CancelSignal,
+  CancelSource,
+  type Clock,
+  endable,
+  isKvsError,
+} from "@kvs/env/internal";
 import { exact } from "../../executors/exact-reads.ts";
 import type { Executor, RequestContext } from "../../executors/executor.ts";
 import { objectOf } from "../../data/encoded.ts";

@@ -9,8 +9,8 @@ import {
   memberOf,
   toHex,
   toJson,
-} from "@kvs/codec";
-import { quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import { type Keywords, NAMING_KEYWORD, mapSchema } from "../../data/json-schema.ts";
 import { ADMITS_DEFAULT } from "../../data/zod-schema.ts";
 

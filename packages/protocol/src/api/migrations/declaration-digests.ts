@@ -19,7 +19,7 @@ import {
   isDocument,
   toHex,
   toJson,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Keywords, NAMING_KEYWORD } from "../../data/json-schema.ts";
 import { type StandardSchema, converterOf, isStandardSchema } from "../../data/standard-schema.ts";
 import { convertAction, convertBsonType } from "../../data/valibot-schema.ts";

@@ -1,5 +1,5 @@
 /** The database handle through which a migration writes outside of `Lease.transaction`. */
-import { type CancelSignal, ignoreFailure, throwIfCanceled } from "@kvs/env";
+import { type CancelSignal, ignoreFailure, throwIfCanceled } from "@kvs/env/internal";
 import type { BeginOptions } from "../../data/transaction-options.ts";
 import type {
   DatabaseExecutor,

@@ -10,7 +10,7 @@
  * 4. Every stage can be repeated. After a lost lease or an unknown outcome, all begins again under a new lease: a commit that
  *    was under way then comes before the new read of the record, or fails.
  */
-import { type DocumentValue, toJson } from "@kvs/codec";
+import { type DocumentValue, toJson } from "@kvs/codec/internal";
 import {
   AssertionFailure,
   type CancelSignal,
@@ -18,7 +18,7 @@ import {
   ignoreFailure,
   isKvsError,
   quote,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { ERROR_TEXT_MAX } from "../../base/limits.ts";

@@ -1,5 +1,5 @@
 /** The one document in which a database records its migrations. Format: docs/formats/migrations.md. */
-import { type Clock, type CancelSignal, type KvsError, throwIfCanceled } from "@kvs/env";
+import { type Clock, type CancelSignal, type KvsError, throwIfCanceled } from "@kvs/env/internal";
 import { foreignCollection } from "../../base/names.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import type { RetryOptions } from "../../data/transaction-options.ts";

@@ -17,8 +17,8 @@ import {
   memberOf,
   toJson,
   toPlain,
-} from "@kvs/codec";
-import { KvsError, assert, isKvsError, quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { KvsError, assert, isKvsError, quote } from "@kvs/env/internal";
 import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT, CURSOR_BATCH_MAX } from "../../base/limits.ts";

@@ -1,4 +1,4 @@
-import { CancelSource, type Timer, scheduleUpkeep } from "@kvs/env";
+import { CancelSource, type Timer, scheduleUpkeep } from "@kvs/env/internal";
 import type { FindQuery } from "../../data/query-spelling.ts";
 import { type WorkerDocument, claimsOf } from "../../requests/queue-requests.ts";
 import type { Collection } from "../collections/collection.ts";

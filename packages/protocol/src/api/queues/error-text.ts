@@ -1,4 +1,4 @@
-import { describeValue } from "@kvs/env";
+import { describeValue } from "@kvs/env/internal";
 import { ERROR_CHARACTERS_MAX } from "../../requests/queue-requests.ts";
 
 /** The most errors of a chain or an `AggregateError` that are described. */

@@ -1,5 +1,5 @@
 import type { DocumentValue } from "@kvs/codec";
-import { CancelSource, describeValue, throwIfCanceled } from "@kvs/env";
+import { CancelSource, describeValue, throwIfCanceled } from "@kvs/env/internal";
 import { badArgument } from "../../base/arguments.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import type { RetryOptions } from "../../data/transaction-options.ts";

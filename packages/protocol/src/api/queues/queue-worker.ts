@@ -21,7 +21,7 @@ import {
   sleep,
   within,
   yieldTurn,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { checkInteger, checkListener } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { handleClosed } from "../../base/protocol-error.ts";

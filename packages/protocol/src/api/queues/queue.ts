@@ -1,5 +1,5 @@
 /** The handles of a queue. queue-requests.ts has the states of a job, and queue-worker.ts runs the jobs. */
-import { type DocumentValue, encodeDocument, isDate, utf8Length } from "@kvs/codec";
+import { type DocumentValue, encodeDocument, isDate, utf8Length } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";

@@ -7,7 +7,7 @@
  * 3. Calls that follow the commit wait for it, so none comes between the writes. So does the `close` of the database.
  */
 import type { Key } from "@kvs/codec";
-import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
+import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env/internal";
 import { batchTooLarge } from "../../base/arguments.ts";
 import { BATCH_OPERATIONS_MAX } from "../../base/limits.ts";
 import { checkCollectionName } from "../../base/names.ts";

@@ -5,7 +5,7 @@
  * Nobody keeps a list of which store is where. A question goes to all parties, and a party that is not on the timeline
  * in question says so.
  */
-import { isKvsError, withoutCode } from "@kvs/env";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { unlessForbidden } from "../../base/protocol-error.ts";
 import type { AnyDatabase, ExecutorDatabase } from "../database.ts";

@@ -22,7 +22,7 @@
  * Source: Samaras et al., "Two-Phase Commit Optimizations in a Commercial Distributed Environment" (1995): presumed abort
  * with a last agent.
  */
-import { toHex } from "@kvs/codec";
+import { toHex } from "@kvs/codec/internal";
 import {
   type Clock,
   KvsError,
@@ -32,7 +32,7 @@ import {
   sleep,
   throwIfCanceled,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import type { AnyDatabase, Database, ExecutorDatabase } from "../database.ts";
 import { type Executor, PLAIN } from "../../executors/executor.ts";

@@ -276,7 +276,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
 }
 
 /** @throws {KvsError} `BAD_OPTION` unless the value has the shape of a savepoint. */
-export function checkSavepoint(savepoint: unknown): void {
+function checkSavepoint(savepoint: unknown): void {
   const { transaction, mark } = (savepoint ?? {}) as Partial<Savepoint>;
   if (typeof transaction === "string" && Number.isSafeInteger(mark)) return;
   const message =

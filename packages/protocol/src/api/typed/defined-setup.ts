@@ -1,5 +1,5 @@
 /** What a typed handle ensures before its first write to a collection of its definition. */
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import { protocolError } from "../../base/protocol-error.ts";
 import { type Executor, PLAIN } from "../../executors/executor.ts";
 import {

@@ -1,5 +1,5 @@
 /** The definition of a database: plain data, from which `db.with` takes its types and `migrate` what it stores. */
-import { isKvsError, KvsError, quote, withoutCode } from "@kvs/env";
+import { isKvsError, KvsError, quote, withoutCode } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { checkCollectionName } from "../../base/names.ts";

@@ -6,7 +6,7 @@
  *    are not parsed, since a document that was read has been transformed already.
  * 3. Parsing is synchronous, so writes keep the order of their calls.
  */
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import { isStandardSchema } from "../../data/standard-schema.ts";
 import type { NotingWrites } from "../transactions/at-commit.ts";
 import type { ChangeFeed, DatabaseChange } from "../change-feed.ts";

@@ -1,4 +1,4 @@
-import { toJson } from "@kvs/codec";
+import { toJson } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { canonicalSchema } from "../../../src/api/migrations/canonical-schema.ts";
 

@@ -1,5 +1,5 @@
-import { ByteWriter, DATE_MAX_MS, readValueKey, toDate } from "@kvs/codec";
-import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env";
+import { ByteWriter, DATE_MAX_MS, readValueKey, toDate } from "@kvs/codec/internal";
+import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   type Entry,
   type Evaluation,
@@ -9,7 +9,7 @@ import {
   type ScanRange,
   UNORDERED,
   type WriteWatch,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { mutationsFor } from "../../execution/mutations-for.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { SPACE_BYTES, keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";

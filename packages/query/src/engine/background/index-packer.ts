@@ -1,6 +1,6 @@
 import type { Turns } from "@kvs/codec";
-import { KvsError, assert } from "@kvs/env";
-import { type Evaluation, type Mutation, UNORDERED } from "@kvs/txn";
+import { KvsError, assert } from "@kvs/env/internal";
+import { type Evaluation, type Mutation, UNORDERED } from "@kvs/txn/internal";
 import { type Catalog, withState } from "../../indexes/catalog.ts";
 import { progressKey } from "../../indexes/index-rows.ts";
 import { Backlog } from "../../indexes/packed/backlog.ts";

@@ -7,7 +7,7 @@ import {
   type Mutation,
   UNORDERED,
   timestampToMs,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { AppendedRows } from "../../execution/append-points.ts";
 import type { Catalog } from "../../indexes/catalog.ts";
 import { Backlog } from "../../indexes/packed/backlog.ts";

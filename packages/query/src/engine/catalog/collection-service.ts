@@ -5,8 +5,8 @@ import {
   encodeDocument,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
-import { KvsError, type Soon, isKvsError, quote, sleep, withoutCode } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { KvsError, type Soon, isKvsError, quote, sleep, withoutCode } from "@kvs/env/internal";
 import {
   type Answers,
   CATALOG_OPTIONS,
@@ -21,8 +21,8 @@ import {
   checkCollectionName,
   decodeOptions,
   protocolError,
-} from "@kvs/protocol";
-import { type Mutation, UNORDERED } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { type Mutation, UNORDERED } from "@kvs/txn/internal";
 import { droppedMark } from "../../rows/change-log-rows.ts";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { type CatalogEntry, type StoredIndex, droppedEntry } from "../../indexes/catalog.ts";

@@ -6,7 +6,7 @@ import {
   isDocument,
   isEncodedObject,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
 import {
   type Answers,
@@ -16,7 +16,7 @@ import {
   type StorageQuota,
   checkCollectionName,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { unlessDropped } from "../../execution/unless-dropped.ts";
 import { BackgroundTask } from "../../rows/background-task.ts";
 import { type RowStore } from "../../rows/row-store.ts";

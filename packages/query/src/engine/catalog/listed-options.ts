@@ -3,7 +3,7 @@
  * administrator has set. Collections that differ only in these options count as the same, so an application can repeat its
  * `create`.
  */
-import { entriesIn } from "@kvs/codec";
+import { entriesIn } from "@kvs/codec/internal";
 import { type CreateCollectionOptions, type ListedOptions } from "@kvs/protocol";
 
 /** Their stored form, which is MongoDB's: what is off or empty is left out. A time series has no images of its own there. */

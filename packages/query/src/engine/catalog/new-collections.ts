@@ -1,5 +1,5 @@
 import { type DocumentObject, encodeDocument } from "@kvs/codec";
-import { KvsError, quote } from "@kvs/env";
+import { KvsError, quote } from "@kvs/env/internal";
 import {
   type Answers,
   CATALOG_OPTIONS,
@@ -9,7 +9,7 @@ import {
   checkCollectionName,
   decodeOptions,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Transaction, type WriteNumber } from "@kvs/txn";
 import {
   Catalog,

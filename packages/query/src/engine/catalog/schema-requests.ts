@@ -1,6 +1,6 @@
 /** The requests that set and read the schema of a collection, and that check its documents against one. */
 import { compareBytes } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { quote } from "@kvs/env/internal";
 import {
   type Answers,
   type Declaration,
@@ -9,7 +9,7 @@ import {
   type RequestOf,
   checkCollectionName,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { idOf } from "../../rows/document-id.ts";
 import { keyOfRow, rowRange, storedDocument } from "../../rows/rows.ts";

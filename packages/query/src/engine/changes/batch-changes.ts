@@ -1,5 +1,5 @@
 /** Finds what a batch changes, from its mutations and from the writes that have led to them. */
-import { decodeKey, decodeUtf8 } from "@kvs/codec";
+import { decodeKey, decodeUtf8 } from "@kvs/codec/internal";
 import { type TurnBudget } from "@kvs/env";
 import {
   BatchReader,
@@ -9,7 +9,7 @@ import {
   type Mutation,
   type PastWrite,
   type Transactions,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { type RowSource } from "../../rows/row-store.ts";
 import {
   SPACE_BYTES,

@@ -1,12 +1,17 @@
 /** What a change of a collection's catalog is to a stream with `showExpandedEvents`. The descriptions are those of MongoDB's events. */
-import { type DocumentObject, type DocumentValue, compareValues, encodeDocument } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  compareValues,
+  encodeDocument,
+} from "@kvs/codec/internal";
 import {
   type IndexDescription,
   QUERY_LIMITS,
   SEARCH_INDEX_TYPES,
   listedCollection,
   listedIndex,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type CatalogEntry, describeIndexes, living } from "../../indexes/catalog.ts";
 import { type LoggedChange } from "../../rows/change-log-rows.ts";
 

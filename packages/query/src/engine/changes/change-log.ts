@@ -23,7 +23,7 @@ import {
   TurnBudget,
   isKvsError,
   withoutCode,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   BATCH_BYTES_MAX,
   type ChangeStage,
@@ -34,7 +34,7 @@ import {
   type Transactions,
   appendAndWait,
   encodeDistinctInTurns,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import { type RowSource } from "../../rows/row-store.ts";
 import { BatchChanges, type ReadBatch, mutationsIn, readBatch } from "./batch-changes.ts";
 import { CHUNK_BYTES, CommitWriter } from "./commit-writer.ts";

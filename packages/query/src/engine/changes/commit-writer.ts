@@ -1,4 +1,4 @@
-import { ByteWriter, varintLength } from "@kvs/codec";
+import { ByteWriter, varintLength } from "@kvs/codec/internal";
 import { type TurnBudget } from "@kvs/env";
 import { type Mutation } from "@kvs/txn";
 import {

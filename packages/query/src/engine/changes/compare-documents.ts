@@ -14,7 +14,7 @@ import {
   isEncodedArray,
   isEncodedObject,
   utf8Length,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { EMPTY_BYTES, MEMBER_BYTES, bsonBytes, membersOf } from "../../language/bson-bytes.ts";
 import {
   Edit,

@@ -11,7 +11,7 @@ import {
   toDate,
   toPlain,
   joinMembers,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   type RawChange,
   type StreamOptions,
@@ -21,8 +21,8 @@ import {
   clusterTimeOfVersion,
   notUnderRules,
   protocolError,
-} from "@kvs/protocol";
-import { timestampToMs } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { timestampToMs } from "@kvs/txn/internal";
 import { decodeAggregation, contextOf } from "../../execution/aggregate/aggregate.ts";
 import { type PipelineRun, resultTooLarge } from "../../execution/aggregate/pipeline-run.ts";
 import { checkStageName, compilePipeline } from "../../execution/aggregate/pipeline.ts";

@@ -1,6 +1,6 @@
 /** Finds places in the change log, and reads what follows them. */
-import { concatBytes } from "@kvs/codec";
-import { protocolError } from "@kvs/protocol";
+import { concatBytes } from "@kvs/codec/internal";
+import { protocolError } from "@kvs/protocol/internal";
 import { type Entry, type Timestamp } from "@kvs/txn";
 import {
   type Head,

@@ -15,8 +15,8 @@ import {
   type NumberedWrite,
   checkedRetention,
   protocolError,
-} from "@kvs/protocol";
-import { type Entry, type Mutation, UNORDERED, timestampToMs } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { type Entry, type Mutation, UNORDERED, timestampToMs } from "@kvs/txn/internal";
 import { BackgroundTask } from "../../rows/background-task.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { SPACE_CHANGES, rowRange } from "../../rows/rows.ts";

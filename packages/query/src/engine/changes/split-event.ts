@@ -1,5 +1,11 @@
 /** `$changeStreamSplitLargeEvent`: an event that exceeds a document is told in fragments, each with some of its top-level members. */
-import { DOCUMENT_MAX_BYTES, type Turns, entriesOf, isDocument, utf8Length } from "@kvs/codec";
+import {
+  DOCUMENT_MAX_BYTES,
+  type Turns,
+  entriesOf,
+  isDocument,
+  utf8Length,
+} from "@kvs/codec/internal";
 import { resultTooLarge } from "../../execution/aggregate/pipeline-run.ts";
 import { type GivenStage } from "../../execution/aggregate/stage.ts";
 import { MEMBER_BYTES, bsonBytes, membersOf } from "../../language/bson-bytes.ts";

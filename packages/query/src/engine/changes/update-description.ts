@@ -6,7 +6,7 @@ import {
   encodeDocument,
   isEncodedArray,
   joinMembers,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   Edit,
   type Edited,

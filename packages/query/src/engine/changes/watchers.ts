@@ -17,7 +17,7 @@ import {
   type RawChanges,
   type RequestContext,
   type WatchRequest,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { PipelineRun } from "../../execution/aggregate/pipeline-run.ts";
 import { DocumentRows } from "../../execution/document-rows.ts";

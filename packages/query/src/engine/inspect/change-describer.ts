@@ -19,7 +19,7 @@ import {
   decodeValueKey,
   memberOf,
   toDate,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type TurnBudget } from "@kvs/env";
 import { type AcrossDecision } from "@kvs/protocol";
 import { type Mutation, type Store, type Timestamp } from "@kvs/txn";

@@ -1,4 +1,4 @@
-import { checkDocumentSoon, compareBytes } from "@kvs/codec";
+import { checkDocumentSoon, compareBytes } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Environment,
@@ -7,9 +7,9 @@ import {
   isKvsError,
   quote,
   throwIfCanceled,
-} from "@kvs/env";
-import { type Answers, type IndexFinding, protocolError } from "@kvs/protocol";
-import { type Entry, RowBytes, type Snapshot, type Store, isStoreDamage } from "@kvs/txn";
+} from "@kvs/env/internal";
+import { type Answers, type IndexFinding, protocolError } from "@kvs/protocol/internal";
+import { type Entry, RowBytes, type Snapshot, type Store, isStoreDamage } from "@kvs/txn/internal";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { type RowView } from "../../rows/row-access.ts";
 import { describeIdOf } from "../../rows/document-id.ts";

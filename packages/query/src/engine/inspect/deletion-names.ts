@@ -1,5 +1,11 @@
-import { type Key, compareBytes, decodeDocument, decodeKey, readUnsigned } from "@kvs/codec";
-import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
+import {
+  type Key,
+  compareBytes,
+  decodeDocument,
+  decodeKey,
+  readUnsigned,
+} from "@kvs/codec/internal";
+import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn/internal";
 import { entryOf } from "../../indexes/catalog.ts";
 import { deletedCountOf } from "../../indexes/series/points.ts";
 import { isNewlyAppended } from "../../indexes/series/series-rows.ts";

@@ -3,9 +3,15 @@
  * of search indexes have terms, and those of time series have the meta field. So only keys of `db.kv` and ids are shown.
  */
 import { compareBytes, decodeKey } from "@kvs/codec";
-import { type Turns, isKvsError, quote } from "@kvs/env";
+import { type Turns, isKvsError, quote } from "@kvs/env/internal";
 import { type RowPlace } from "@kvs/protocol";
-import { type Entry, MAIN_TREE, type RowPosition, type Snapshot, type Store } from "@kvs/txn";
+import {
+  type Entry,
+  MAIN_TREE,
+  type RowPosition,
+  type Snapshot,
+  type Store,
+} from "@kvs/txn/internal";
 import { Catalog, entryOf } from "../../indexes/catalog.ts";
 import { FIRST_ENTRY, idKeyOfEntry } from "../../indexes/index-rows.ts";
 import {

@@ -8,7 +8,7 @@ import {
   type DumpedCollection,
   OpenBatches,
   type RequestContext,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { DocumentRows } from "../../execution/document-rows.ts";
 import { living } from "../../indexes/catalog.ts";
 import { rowKeyOfEntry } from "../../indexes/index-rows.ts";

@@ -1,5 +1,5 @@
-import { toHex } from "@kvs/codec";
-import { type Environment, KvsError, TurnBudget, isKvsError, within } from "@kvs/env";
+import { toHex } from "@kvs/codec/internal";
+import { type Environment, KvsError, TurnBudget, isKvsError, within } from "@kvs/env/internal";
 import type {
   Answers,
   IndexFinding,
@@ -8,7 +8,7 @@ import type {
   VerifyProgress,
   VerifyReport,
 } from "@kvs/protocol";
-import { PAGE_BYTES, RowBytes, type Store, isStoreDamage } from "@kvs/txn";
+import { PAGE_BYTES, RowBytes, type Store, isStoreDamage } from "@kvs/txn/internal";
 import { type ContinuousBackup } from "../open/backup-options.ts";
 import { checkSomeIndexes, indexAdvice } from "./check-indexes.ts";
 

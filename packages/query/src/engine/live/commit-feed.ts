@@ -10,9 +10,9 @@
  * 4. Each tenant or account has a queue of its own, and a share of the bytes that may wait. The queues are delivered side by side,
  *    and take turns. A collection is in the queue of the owner whose query was its first.
  */
-import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec";
-import { MemoryBudget, TurnBudget, yieldTurn } from "@kvs/env";
-import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Timestamp } from "@kvs/txn";
+import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec/internal";
+import { MemoryBudget, TurnBudget, yieldTurn } from "@kvs/env/internal";
+import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Timestamp } from "@kvs/txn/internal";
 import { type RowSource, type RowStore } from "../../rows/row-store.ts";
 import { SPACE_BYTES, SPACE_CATALOG, SPACE_LIST, spaceAt } from "../../rows/rows.ts";
 import { textOfBytes } from "./query-dispatch.ts";

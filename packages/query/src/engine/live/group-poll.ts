@@ -24,7 +24,7 @@ import {
   isKvsError,
   randomId,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   LIVE_WAIT_MS,
   type LiveAnswer,
@@ -32,7 +32,7 @@ import {
   type PolledQuery,
   type QueryFields,
   type RequestContext,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { type CollectionResolver } from "../../execution/collection-resolver.ts";
 import { queryError } from "../../language/query-error.ts";

@@ -1,5 +1,5 @@
-import { isKvsError, quote, throwIfCanceled } from "@kvs/env";
-import { type MemoryLimits, protocolError } from "@kvs/protocol";
+import { isKvsError, quote, throwIfCanceled } from "@kvs/env/internal";
+import { type MemoryLimits, protocolError } from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { DocumentRows } from "../../execution/document-rows.ts";
 import {

@@ -1,5 +1,4 @@
-import { KvsError, MemoryBudget } from "@kvs/env";
-import { SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
+import { KvsError, MemoryBudget, SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
 
 /** Of a server's memory for requests. Live queries hold theirs for long, so most of it stays for others. */
 const SHARE = 1 / 4;

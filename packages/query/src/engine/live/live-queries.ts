@@ -18,11 +18,12 @@ import {
   MemoryBudget,
   type Random,
   type Timer,
+  belongsToOwner,
   eitherSignal,
+  groupOfOwner,
   scheduleUpkeep,
   throwIfCanceled,
-} from "@kvs/env";
-import { belongsToOwner, groupOfOwner } from "@kvs/env/internal";
+} from "@kvs/env/internal";
 import {
   Encoded,
   LIVE_WAIT_MS,
@@ -38,7 +39,7 @@ import {
   protocolError,
   queryDocument,
   type OwnedQuota,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";

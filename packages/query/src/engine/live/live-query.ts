@@ -11,7 +11,7 @@
  * 4. A document for which the filter throws only leads to a run, which fails as a fresh query does. Then the query is closed.
  * 5. A run that exceeds its time limit closes the query, whether or not a poll still waits for it.
  */
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   CancelSource,
@@ -19,12 +19,12 @@ import {
   ManyFields,
   type MemoryBudget,
   type Timer,
+  groupOfOwner,
   isKvsError,
   orCanceled,
   sleep,
   throwIfCanceled,
-} from "@kvs/env";
-import { groupOfOwner } from "@kvs/env/internal";
+} from "@kvs/env/internal";
 import {
   type FindQuery,
   type LiveAnswer,
@@ -34,7 +34,7 @@ import {
   decodeQueryInTurns,
   protocolError,
   type MemoryLimits,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { QueryExecution } from "../../execution/query-execution.ts";
 import { type FilterNode } from "../../language/filter/filter-node.ts";

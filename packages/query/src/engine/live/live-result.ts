@@ -18,8 +18,8 @@ import {
   Timestamp,
   UUID,
   prependMember,
-} from "@kvs/codec";
-import { type KvsError, andThen, isKvsError } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type KvsError, andThen, isKvsError } from "@kvs/env/internal";
 import { type LiveDocument } from "@kvs/protocol";
 import { QueryExecution } from "../../execution/query-execution.ts";
 import { isDate } from "../../language/filter/value-kind.ts";

@@ -1,7 +1,18 @@
 /** What the rules of a collection mean for the live queries of one caller. group-poll.ts has the invariants. */
-import { type DocumentValue, type Turns, encodeDocument, memberOf, toHex } from "@kvs/codec";
+import {
+  type DocumentValue,
+  type Turns,
+  encodeDocument,
+  memberOf,
+  toHex,
+} from "@kvs/codec/internal";
 import { type Clock } from "@kvs/env";
-import { type Claims, QUERY_LIMITS, type QueryFields, type RequestContext } from "@kvs/protocol";
+import {
+  type Claims,
+  QUERY_LIMITS,
+  type QueryFields,
+  type RequestContext,
+} from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { type CollectionResolver } from "../../execution/collection-resolver.ts";

@@ -12,8 +12,8 @@ import {
   type Turns,
   bsonTypeOf,
   encodeValueKey,
-} from "@kvs/codec";
-import { FreshMap, type Steps, finish } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { FreshMap, type Steps, finish } from "@kvs/env/internal";
 import { elementsAt } from "../../execution/distinct.ts";
 import { indexOfName, parsePath } from "../../language/document-path.ts";
 import { type FilterNode } from "../../language/filter/filter-node.ts";

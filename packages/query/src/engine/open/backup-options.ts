@@ -1,5 +1,5 @@
 import type { BackupStatus } from "@kvs/archive/core";
-import { type KeyProvider, type KvsError, durationMsOf } from "@kvs/env";
+import { type KeyProvider, type KvsError, durationMsOf } from "@kvs/env/internal";
 import {
   type Database,
   KnownOptions,
@@ -8,7 +8,7 @@ import {
   checkInteger,
   checkListener,
   describeGiven,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /** The options of `open` for a continuous backup. */
 export interface OpenBackupOptions {

@@ -9,7 +9,7 @@ import {
   type TransactionExecutor,
   handleClosed,
   isLive,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /** Transactions that have ended are forgotten once the list has this many, or twice as many as were open the last time. */
 const TRANSACTIONS_MIN = 16;

@@ -1,4 +1,4 @@
-import { type Environment, KvsError, durationMsOf, parseShortcuts, quote } from "@kvs/env";
+import { type Environment, KvsError, durationMsOf, parseShortcuts, quote } from "@kvs/env/internal";
 import {
   DEFAULT_DATABASE,
   type HostedDatabase,
@@ -9,17 +9,17 @@ import {
   checkInteger,
   checkListener,
   describeGiven,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import {
   type CompressionOptions,
   HISTORY_MS_MAX,
   type LocalCommitLog,
+  NO_INITIAL_FORMAT,
   Store,
   type StoreOptions,
-  storePaths,
   simpleCommitLog,
-} from "@kvs/txn";
-import { NO_INITIAL_FORMAT } from "@kvs/txn/internal";
+  storePaths,
+} from "@kvs/txn/internal";
 import {
   type OpenBackupOptions,
   type RunningBackup,

@@ -13,9 +13,9 @@
  *    server begins a timeline there. Otherwise the program's writes into a restored copy would hide from a standby that the
  *    copy lacks the standby's newest commits.
  */
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Environment, TurnBudget, readFullyAt } from "@kvs/env";
-import { type Store, type Timestamp, findLogEnd, replaceFile } from "@kvs/txn";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, TurnBudget, readFullyAt } from "@kvs/env/internal";
+import { type Store, type Timestamp, findLogEnd, replaceFile } from "@kvs/txn/internal";
 import { HISTORY_ROW } from "../../indexes/stored-timelines.ts";
 import { KeyFollower } from "../key-follower.ts";
 

@@ -11,8 +11,8 @@ import {
   encodeDocument,
   isDate,
   toDate,
-} from "@kvs/codec";
-import { assert } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import {
   type ClaimAnswer,
   type FoundDocument,
@@ -22,8 +22,8 @@ import {
   type RequestOf,
   type WorkerDocument,
   claimsOf,
-} from "@kvs/protocol";
-import { type Evaluation, UNORDERED } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { type Evaluation, UNORDERED } from "@kvs/txn/internal";
 import type { StoredCollection } from "../../execution/collection-resolver.ts";
 import type { DocumentRows } from "../../execution/document-rows.ts";
 import { mutationsFor } from "../../execution/mutations-for.ts";

@@ -10,9 +10,15 @@
  * 3. A job is picked by one claim at a time, until that claim is published.
  * 4. As many waiters are woken as jobs are due. A woken worker may be dead, so the next ones follow while jobs stay due.
  */
-import { DATE_MAX_MS, compareBytes, encodeValueKey, readValueKey, toDate } from "@kvs/codec";
-import { type CancelSignal, type Timer, ignoreFailure, scheduleUpkeep } from "@kvs/env";
-import { LIVE_WAIT_MS } from "@kvs/protocol";
+import {
+  DATE_MAX_MS,
+  compareBytes,
+  encodeValueKey,
+  readValueKey,
+  toDate,
+} from "@kvs/codec/internal";
+import { type CancelSignal, type Timer, ignoreFailure, scheduleUpkeep } from "@kvs/env/internal";
+import { LIVE_WAIT_MS } from "@kvs/protocol/internal";
 import { rowKeyOfEntry } from "../../indexes/index-rows.ts";
 import type { RowStore } from "../../rows/row-store.ts";
 import { SPACE_BYTES, rowKey } from "../../rows/rows.ts";

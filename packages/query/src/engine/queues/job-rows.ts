@@ -6,7 +6,7 @@ import {
   MemberWalk,
   decodeMembers,
   encodeDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { objectWith } from "../../execution/queries.ts";
 import { idOf } from "../../rows/document-id.ts";
 import { documentRow } from "../../rows/document-input.ts";

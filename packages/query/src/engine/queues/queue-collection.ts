@@ -1,6 +1,6 @@
-import { MemberNames, MemberWalk, encodeDocument } from "@kvs/codec";
+import { MemberNames, MemberWalk, encodeDocument } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
-import { Encoded, QUEUE_PREFIX, foreignCollection, protocolError } from "@kvs/protocol";
+import { Encoded, QUEUE_PREFIX, foreignCollection, protocolError } from "@kvs/protocol/internal";
 import { CollectionResolver, type StoredCollection } from "../../execution/collection-resolver.ts";
 import type { Catalog } from "../../indexes/catalog.ts";
 import { collectionMoved } from "../../indexes/named-writes.ts";

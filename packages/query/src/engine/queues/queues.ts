@@ -1,4 +1,4 @@
-import { checkDocumentSoon, encodeValueKey, toDate } from "@kvs/codec";
+import { checkDocumentSoon, encodeValueKey, toDate } from "@kvs/codec/internal";
 import {
   KvsError,
   type Random,
@@ -6,7 +6,7 @@ import {
   randomId,
   scheduleUpkeep,
   throwIfCanceled,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Answers,
   type ClaimAnswer,
@@ -15,8 +15,8 @@ import {
   type RequestContext,
   type RequestOf,
   protocolError,
-} from "@kvs/protocol";
-import { BatchReader, type Evaluation, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { BatchReader, type Evaluation, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn/internal";
 import type { DocumentRows } from "../../execution/document-rows.ts";
 import { mutationsFor } from "../../execution/mutations-for.ts";
 import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";

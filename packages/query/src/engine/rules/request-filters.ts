@@ -1,5 +1,5 @@
 /** The filters of a request, which tell a long lookup what to look for: execution/rule-bindings.ts. */
-import { type DocumentValue, type Turns, decodeExactInTurns } from "@kvs/codec";
+import { type DocumentValue, type Turns, decodeExactInTurns } from "@kvs/codec/internal";
 import {
   type AggregateRequest,
   type DataRequest,
@@ -9,7 +9,7 @@ import {
   QUERY_VALUES_MAX,
   aggregateRequest,
   decodeQuerySoon,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { RuledQuery } from "../../execution/rule-bindings.ts";
 import { memberAt } from "../../language/document-path.ts";
 import type { FilterNode } from "../../language/filter/filter-node.ts";

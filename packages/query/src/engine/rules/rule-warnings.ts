@@ -1,6 +1,6 @@
 /** What a collection's rules may allow by mistake. */
-import { type DocumentValue, compareValues } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type DocumentValue, compareValues } from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import { conditionsOf } from "../../plans/field-bounds.ts";
 import type { ValueTest } from "../../language/filter/filter-node.ts";
 import type { Clause, CompiledRules } from "../../language/rules/compiled-rules.ts";

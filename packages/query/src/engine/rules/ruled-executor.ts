@@ -9,7 +9,7 @@
  *
  * Why: docs/decisions/0123-rules-narrow-the-plan.md.
  */
-import { type CancelSignal, eitherSignal, isKvsError } from "@kvs/env";
+import { type CancelSignal, eitherSignal, isKvsError } from "@kvs/env/internal";
 import {
   type Batches,
   type Claims,
@@ -19,7 +19,7 @@ import {
   type RequestContext,
   type RequestOf,
   plainError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { DocumentRows } from "../../execution/document-rows.ts";
 import { ModifyCall } from "../../execution/modify-call.ts";

@@ -12,7 +12,7 @@ import {
   notUnderRules,
   ownedAnswer,
   requireUnderRules,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Transaction } from "@kvs/txn";
 import { type RuledExecutor, rethrowPlainly } from "./ruled-executor.ts";
 

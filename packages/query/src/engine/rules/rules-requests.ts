@@ -1,6 +1,6 @@
 /** The requests that set the rules of a collection, advise on them, and explain them. */
 import { type DocumentObject, compareBytes, encodeDocument } from "@kvs/codec";
-import { isKvsError, quote } from "@kvs/env";
+import { isKvsError, quote } from "@kvs/env/internal";
 import {
   type FoundDocument,
   type RequestContext,
@@ -9,7 +9,7 @@ import {
   type RulesAdvice,
   type RulesExplanation,
   badArgument,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { RuleReader, unruledKind } from "../../execution/ruling.ts";
 import type { Catalog, CatalogEntry } from "../../indexes/catalog.ts";

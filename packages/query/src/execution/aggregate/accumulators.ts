@@ -2,8 +2,8 @@
  * The accumulators of `$group`, `$bucket`, `$bucketAuto` and `$setWindowFields`. Each computes one value from many
  * documents.
  */
-import { type DocumentValue, documentOf, entriesOf, isDocument } from "@kvs/codec";
-import { closestName, quote } from "@kvs/env";
+import { type DocumentValue, documentOf, entriesOf, isDocument } from "@kvs/codec/internal";
+import { closestName, quote } from "@kvs/env/internal";
 import { collate } from "../../language/collation/collation.ts";
 import { exactLong, isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import {

@@ -1,5 +1,11 @@
 /** Answers the request `aggregate`: docs/aggregation.md. */
-import { type DocumentValue, decodeExactInTurns, entriesOf, isDocument, toPlain } from "@kvs/codec";
+import {
+  type DocumentValue,
+  decodeExactInTurns,
+  entriesOf,
+  isDocument,
+  toPlain,
+} from "@kvs/codec/internal";
 import {
   type AggregateIntoRequest,
   type AggregateRequest,
@@ -14,7 +20,7 @@ import {
   checkInteger,
   notUnderRules,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { type DocumentRows } from "../document-rows.ts";
 import { metaNamesIn } from "../../language/document-meta.ts";

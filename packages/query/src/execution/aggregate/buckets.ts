@@ -2,7 +2,13 @@
  * The stages that group documents by ranges of a value. `$bucket` takes the boundaries from the user. `$bucketAuto`
  * chooses them so that each range has about the same number of documents.
  */
-import { type DocumentValue, compareValues, entriesOf, isDocument, valueRank } from "@kvs/codec";
+import {
+  type DocumentValue,
+  compareValues,
+  entriesOf,
+  isDocument,
+  valueRank,
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { collate } from "../../language/collation/collation.ts";
 import { asDouble, intOrLong, isNumber, toDouble } from "../../language/expression/arithmetic.ts";

@@ -14,7 +14,7 @@ import {
   isDocument,
   memberOf,
   toDate,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { Bucket } from "@kvs/series";
 import { CONSTANT_BYTES_MAX } from "../../indexes/series/series-filter.ts";
 import { asDouble, exactLong } from "../../language/expression/arithmetic.ts";

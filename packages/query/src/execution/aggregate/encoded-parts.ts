@@ -11,7 +11,7 @@ import {
   isEncodedObject,
   rewriteCount,
   takeMember,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
 import { type Reservation } from "./pipeline-memory.ts";
 import { resultTooLarge } from "./pipeline-run.ts";

@@ -8,8 +8,8 @@ import {
   isDate,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { type Soon, quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Soon, quote } from "@kvs/env/internal";
 import { collate } from "../../language/collation/collation.ts";
 import {
   type NumberValue,

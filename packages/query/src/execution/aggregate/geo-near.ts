@@ -2,7 +2,7 @@
  * The stage `$geoNear`. Its search becomes the query of the pipeline, and what is left of the stage writes the distance and
  * the location of each document into its fields.
  */
-import { type DocumentValue, encodeDocument, isDocument, memberOf } from "@kvs/codec";
+import { type DocumentValue, encodeDocument, isDocument, memberOf } from "@kvs/codec/internal";
 import { SPHERE_KIND } from "../../indexes/geo/geo-kinds.ts";
 import { NearSearch } from "../../indexes/geo/near-search.ts";
 import type { Nearness } from "../../indexes/geo/nearness.ts";

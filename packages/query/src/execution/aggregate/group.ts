@@ -6,8 +6,14 @@
  * later inputs of that key follow in their original order. The value of each group therefore does not depend on the
  * available memory. The order of the groups does.
  */
-import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
-import { type Soon, quote } from "@kvs/env";
+import {
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
+import { type Soon, quote } from "@kvs/env/internal";
 import { collate } from "../../language/collation/collation.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
 import {

@@ -8,7 +8,7 @@ import {
   compareValues,
   entriesIn,
   memberOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type GroupEnds } from "../../indexes/series/series-path.ts";
 import { type Need } from "../../plans/document-search.ts";
 import { ignoresOrder } from "./order-needs.ts";

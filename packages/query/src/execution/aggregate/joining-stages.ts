@@ -8,8 +8,8 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import { idOf } from "../../rows/document-id.ts";
 import { elementsAt } from "../distinct.ts";
 import { type Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";

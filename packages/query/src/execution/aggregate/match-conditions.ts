@@ -7,7 +7,7 @@ import {
   entriesIn,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isArray } from "../../language/expression/evaluation.ts";
 
 /** One member of a filter: a path or an operator, and its operand. */

@@ -1,5 +1,5 @@
 /** Works out whether the results of a pipeline depend on the order of its input. */
-import { type DocumentValue, entriesIn } from "@kvs/codec";
+import { type DocumentValue, entriesIn } from "@kvs/codec/internal";
 import { effectOf } from "./stage-effects.ts";
 import { type GivenStage, givenStages } from "./stage.ts";
 

@@ -1,5 +1,5 @@
 /** The query that the leading stages of a pipeline become. In a join it runs once for each outer document. */
-import { type AnyDocument, type DocumentValue, bsonTypeOf } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, bsonTypeOf } from "@kvs/codec/internal";
 import { type Explanation, type SortDirection } from "@kvs/protocol";
 import { planForSource } from "../../indexes/series/sorted-meta.ts";
 import { type DocumentSource } from "../../plans/collection-view.ts";

@@ -6,9 +6,16 @@ import {
   type Turns,
   checkDocumentSoon,
   encodeDocument,
-} from "@kvs/codec";
-import { KvsError, ManyFields, type Shortcuts, type Soon, finish, isKvsError } from "@kvs/env";
-import { type MemoryLimits, protocolError } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import {
+  KvsError,
+  ManyFields,
+  type Shortcuts,
+  type Soon,
+  finish,
+  isKvsError,
+} from "@kvs/env/internal";
+import { type MemoryLimits, protocolError } from "@kvs/protocol/internal";
 import { CollectionView, type DocumentSource, NO_ID_INDEX } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
 import { type DocumentRows } from "../document-rows.ts";

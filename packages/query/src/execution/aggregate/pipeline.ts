@@ -2,8 +2,14 @@
  * Compiles a pipeline. The stages are first reordered (rewrite-stages.ts). The leading stages that a query can answer
  * then go to the planner (pipeline-query.ts), and each remaining stage is compiled by itself.
  */
-import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
-import { closestName, quote } from "@kvs/env";
+import {
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
+import { closestName, quote } from "@kvs/env/internal";
 import { type StageExplanation } from "@kvs/protocol";
 import { readExpression } from "../../language/expression/expression-compiler.ts";
 import { errorAt } from "../../language/expression/operator.ts";

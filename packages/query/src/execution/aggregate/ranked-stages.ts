@@ -7,13 +7,13 @@ import {
   encodeDocument,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   type Explanation,
   type ObservedQuery,
   type PlanDescription,
   QUERY_LIMITS,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { Index } from "../../indexes/index-kind.ts";
 import { INDEX_KINDS } from "../../indexes/index-kinds.ts";
 import {

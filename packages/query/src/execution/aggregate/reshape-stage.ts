@@ -1,6 +1,6 @@
 /** Runs the stages of reshape.ts on encoded documents, and decodes only the members that they read or change. */
-import { type AnyDocument, documentOf, memberOf } from "@kvs/codec";
-import { type Soon, andThen } from "@kvs/env";
+import { type AnyDocument, documentOf, memberOf } from "@kvs/codec/internal";
+import { type Soon, andThen } from "@kvs/env/internal";
 import { Evaluation } from "../../language/expression/evaluation.ts";
 import { reshapingOf } from "../../language/expression/reshape.ts";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";

@@ -15,7 +15,7 @@
  * it is filtered out earlier. No stage is checked here. A malformed stage is refused when it is compiled, and the
  * message names its original position.
  */
-import { type DocumentValue, documentOf, entriesIn, isDocument } from "@kvs/codec";
+import { type DocumentValue, documentOf, entriesIn, isDocument } from "@kvs/codec/internal";
 import { exactLong, isNumber } from "../../language/expression/arithmetic.ts";
 import { isArray } from "../../language/expression/evaluation.ts";
 import {

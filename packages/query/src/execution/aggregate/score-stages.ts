@@ -6,8 +6,14 @@
  *
  * Reciprocal rank fusion is from Cormack, Clarke and Büttcher, SIGIR 2009. The rules and error numbers are MongoDB's.
  */
-import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
-import { type Soon, closestName, quote } from "@kvs/env";
+import {
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
+import { type Soon, closestName, quote } from "@kvs/env/internal";
 import {
   type DocumentMeta,
   asDouble,

@@ -1,5 +1,5 @@
 /** The window functions that take a partition as a series of measurements. */
-import { Decimal128, type DocumentValue, compareValues, isDate } from "@kvs/codec";
+import { Decimal128, type DocumentValue, compareValues, isDate } from "@kvs/codec/internal";
 import {
   type NumberValue,
   asDouble,

@@ -1,5 +1,5 @@
 /** What a stage does to the documents that pass it, as far as the rewriting of a pipeline has to know. */
-import { type DocumentValue, entriesIn, isDocument, memberOf } from "@kvs/codec";
+import { type DocumentValue, entriesIn, isDocument, memberOf } from "@kvs/codec/internal";
 import { isNumber } from "../../language/expression/arithmetic.ts";
 import { type Value, isTruthy } from "../../language/expression/evaluation.ts";
 import { type PathMap } from "./match-conditions.ts";

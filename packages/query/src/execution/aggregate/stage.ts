@@ -11,8 +11,8 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { type Soon, quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Soon, quote } from "@kvs/env/internal";
 import { type Explanation, type FindQuery, type StageExplanation } from "@kvs/protocol";
 import { type Collation } from "../../language/collation/collation.ts";
 import {

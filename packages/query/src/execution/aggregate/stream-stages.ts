@@ -1,5 +1,5 @@
 /** The stages that filter, change, cut and order documents. */
-import { type AnyDocument, type DocumentValue, documentOf, isDocument } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, documentOf, isDocument } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { type Offer, QueryExecution } from "../query-execution.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";

@@ -10,7 +10,7 @@ import {
   isDocument,
   isEncodedArray,
   setMember,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { metaOf, withMeta } from "../../language/document-meta.ts";
 import { memberAt } from "../../language/document-path.ts";

@@ -2,7 +2,7 @@
  * The types and helpers that the functions of `$setWindowFields` share: the rows of a partition, and the bounds of
  * windows.
  */
-import { type DocumentValue, compareValues, isDate } from "@kvs/codec";
+import { type DocumentValue, compareValues, isDate } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { exactInt, isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { UNITS } from "../../language/expression/calendar.ts";

@@ -8,8 +8,8 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { type Soon, quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Soon, quote } from "@kvs/env/internal";
 import { collate } from "../../language/collation/collation.ts";
 import { exactInt, intOrLong } from "../../language/expression/arithmetic.ts";
 import { type Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";

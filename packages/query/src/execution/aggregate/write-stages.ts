@@ -9,9 +9,9 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
-import { type Modification, protocolError } from "@kvs/protocol";
+import { type Modification, protocolError } from "@kvs/protocol/internal";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { duplicateId, idOf } from "../../rows/document-id.ts";
 import { QueryExecution } from "../query-execution.ts";

@@ -6,7 +6,7 @@ import {
   entriesOf,
   isDocument,
   toPlain,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   type CompleteOptions,
   type FacetOptions,
@@ -17,7 +17,7 @@ import {
   checkInteger,
   describeGiven,
   sortPairs,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { GivenStage } from "../aggregate/stage.ts";
 
 /** Options as they were sent: exact values of any type. */

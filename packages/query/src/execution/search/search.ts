@@ -23,9 +23,9 @@ import {
   memberOf,
   toHex,
   toPlain,
-} from "@kvs/codec";
-import { KvsError, isKvsError, withoutCode } from "@kvs/env";
-import { FOUND_LIMITS, type SearchQuery, type SearchRequest } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
+import { FOUND_LIMITS, type SearchQuery, type SearchRequest } from "@kvs/protocol/internal";
 import { counterOf, parseFacets } from "../../indexes/search/facets.ts";
 import { Options } from "../../indexes/search/options.ts";
 import { type DocumentMeta, metaOf, scoreOf } from "../../language/document-meta.ts";

@@ -1,5 +1,5 @@
 /** The bytes of a geo field in the key of an entry: the value key of `[cell, x, y]` or `[cell]`, as geo-index.ts says. */
-import { concatBytes, encodeValueKey, readValueKey, valueKeyEnd } from "@kvs/codec";
+import { concatBytes, encodeValueKey, readValueKey, valueKeyEnd } from "@kvs/codec/internal";
 import type { CellRange, Point } from "@kvs/geo";
 import type { KeyInterval } from "@kvs/txn";
 import { type Interval, stringOf, withPrefix } from "../../plans/intervals.ts";

@@ -14,7 +14,13 @@
  */
 import { type AnyDocument, type DocumentValue } from "@kvs/codec";
 import { type Sliced, isKvsError } from "@kvs/env";
-import { type Grid, type Point, cellInGrid, cellOfPoint, coverShapeInSlices } from "@kvs/geo";
+import {
+  type Grid,
+  type Point,
+  cellInGrid,
+  cellOfPoint,
+  coverShapeInSlices,
+} from "@kvs/geo/internal";
 import type { IndexDefinition } from "@kvs/protocol";
 import { parsePath } from "../../language/document-path.ts";
 import { showValue } from "../../language/show-value.ts";

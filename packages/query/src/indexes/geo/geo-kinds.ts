@@ -1,5 +1,5 @@
 import { type DocumentObject } from "@kvs/codec";
-import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol";
+import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol/internal";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { NEAR_OPERATORS } from "../../language/filter/operator-names.ts";

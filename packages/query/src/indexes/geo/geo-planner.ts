@@ -1,4 +1,10 @@
-import { ancestorsOf, coverRegion, coverRegionInGrid, isOnSphere, rangesOf } from "@kvs/geo";
+import {
+  ancestorsOf,
+  coverRegion,
+  coverRegionInGrid,
+  isOnSphere,
+  rangesOf,
+} from "@kvs/geo/internal";
 import type { IndexDefinition } from "@kvs/protocol";
 import type { FilterNode, GeoTest } from "../../language/filter/filter-node.ts";
 import { regionOf } from "../../language/filter/geo-test.ts";

@@ -9,7 +9,7 @@
  *    its cells, never take a distance from its entries, and do not rely on it to have validated a shape.
  * 3. The engine that writes replaces it: engine/background/geo-rebuilder.ts.
  */
-import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol";
+import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol/internal";
 import type { CatalogEntry, StoredIndex } from "../catalog.ts";
 
 /** What the catalog stores beside the definition of a new index. */

@@ -2,7 +2,7 @@
  * Which locations a document has at a path, and which values there a geo index refuses. The rules and codes are MongoDB's.
  * geo-rule.ts explains the parameter `readsPairsFirst`.
  */
-import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
 import { type Sliced, atOnce } from "@kvs/env";
 import {
   type Grid,
@@ -11,7 +11,7 @@ import {
   readLeadingPair,
   readPair,
   readShapeInSlices,
-} from "@kvs/geo";
+} from "@kvs/geo/internal";
 import { type DocumentPath, valuesAt } from "../../language/document-path.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
 import { showValue } from "../../language/show-value.ts";

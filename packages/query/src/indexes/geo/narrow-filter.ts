@@ -9,7 +9,7 @@
  * 1. Both ways give the documents by distance and then by id. So the second goes on with those that the first has not given.
  * 2. Where the estimates cannot tell which way is cheaper, the cells are read until they have cost what the filter will.
  */
-import { type Turns, compareBytes, toHex } from "@kvs/codec";
+import { type Turns, compareBytes, toHex } from "@kvs/codec/internal";
 import { withMeta } from "../../language/document-meta.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type AccessPath, type DocumentReader, PlannedPath } from "../../plans/access-path.ts";

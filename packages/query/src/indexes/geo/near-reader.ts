@@ -18,7 +18,7 @@
  */
 import { compareBytes } from "@kvs/codec";
 import { ManyFields } from "@kvs/env";
-import { type CellRange, type Grid, type NearCell, NearCells } from "@kvs/geo";
+import { type CellRange, type Grid, type NearCell, NearCells } from "@kvs/geo/internal";
 import type { Entry, KeyInterval } from "@kvs/txn";
 import { type DocumentMeta, withMeta } from "../../language/document-meta.ts";
 import { queryError } from "../../language/query-error.ts";

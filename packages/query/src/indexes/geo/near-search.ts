@@ -1,5 +1,5 @@
 import { type AnyDocument, MemberNames, type Turns } from "@kvs/codec";
-import { inTurns } from "@kvs/env";
+import { inTurns } from "@kvs/env/internal";
 import type { PlanDescription } from "@kvs/protocol";
 import { type DocumentMeta, metaNamesIn, withMeta } from "../../language/document-meta.ts";
 import { type DocumentPath, parsePath } from "../../language/document-path.ts";

@@ -2,7 +2,7 @@
  * A search by distance whose only index is outdated (rule 2 of geo-rule.ts). It measures every document that may match the
  * filter, and sorts them. As with `NearReader`, documents at the same distance come in the order of their ids.
  */
-import { type Turns, toHex } from "@kvs/codec";
+import { type Turns, toHex } from "@kvs/codec/internal";
 import { withMeta } from "../../language/document-meta.ts";
 import { ExternalSorter } from "../../language/sort/external-sorter.ts";
 import { type SortSpec, parseSort } from "../../language/sort/sort-spec.ts";

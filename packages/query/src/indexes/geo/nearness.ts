@@ -1,6 +1,12 @@
 import { type AnyDocument, type DocumentValue } from "@kvs/codec";
 import { type Sliced } from "@kvs/env";
-import { EARTH_RADIUS_METERS, type Position, type Shape, anglesFrom, flatDistance } from "@kvs/geo";
+import {
+  EARTH_RADIUS_METERS,
+  type Position,
+  type Shape,
+  anglesFrom,
+  flatDistance,
+} from "@kvs/geo/internal";
 import type { DocumentPath } from "../../language/document-path.ts";
 import { locationsIn, valuesOfPath } from "./locations.ts";
 

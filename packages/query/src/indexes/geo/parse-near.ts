@@ -1,6 +1,12 @@
 /** Reads `$near` and `$nearSphere` in the forms that MongoDB takes. */
-import { type AnyDocument, type DocumentValue, entriesIn, isDocument, memberOf } from "@kvs/codec";
-import { isOnEarth, readPoint } from "@kvs/geo";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  entriesIn,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
+import { isOnEarth, readPoint } from "@kvs/geo/internal";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { badOperand } from "../../language/filter/query-reader.ts";
 import { showValue } from "../../language/show-value.ts";

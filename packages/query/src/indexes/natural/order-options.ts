@@ -1,5 +1,5 @@
 /** The options `insertionOrder`, `capped`, `size` and `max` of a collection. */
-import { type CreateCollectionOptions, protocolError } from "@kvs/protocol";
+import { type CreateCollectionOptions, protocolError } from "@kvs/protocol/internal";
 import type { Cap } from "./order-index.ts";
 
 export type OrderOptions = Pick<

@@ -8,7 +8,7 @@ import {
   isReadableKey,
   writeUtf8Key,
   writeValueKey,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   MISSING,
   numberAt,

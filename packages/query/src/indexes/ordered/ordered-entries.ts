@@ -1,4 +1,4 @@
-import { type AnyDocument, type DocumentValue, isReadableKey } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, isReadableKey } from "@kvs/codec/internal";
 import { type DocumentPath, compilePath, indexOfName } from "../../language/document-path.ts";
 import { showValue } from "../../language/show-value.ts";
 import {

@@ -1,4 +1,4 @@
-import { INDEX_SYNTAX } from "@kvs/protocol";
+import { INDEX_SYNTAX } from "@kvs/protocol/internal";
 import { parsePath } from "../../language/document-path.ts";
 import { plannedIndex } from "../../plans/index-plan.ts";
 import type { Index, IndexBase, IndexField, IndexKind } from "../index-kind.ts";

@@ -1,5 +1,5 @@
 /** How much is pending in the packed indexes of the engine that evaluates writes, and the wait of writers when that is too much. */
-import { type Clock, KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { type Clock, KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
 import { showValue } from "../../language/show-value.ts";
 import type { RowStore } from "../../rows/row-store.ts";
 import { spaceOfRow } from "../../rows/rows.ts";

@@ -1,5 +1,5 @@
 import { type MemberNames, type Turns } from "@kvs/codec";
-import { type Soon, andThen } from "@kvs/env";
+import { type Soon, andThen } from "@kvs/env/internal";
 import type { Mutation } from "@kvs/txn";
 import { keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";
 import { behindKey } from "../../plans/range-reader.ts";

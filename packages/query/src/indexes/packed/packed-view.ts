@@ -1,6 +1,6 @@
 /** How a query reads a packed index. packing.ts has the idea. */
 import { type AnyDocument, type Turns } from "@kvs/codec";
-import { andThen, isKvsError } from "@kvs/env";
+import { andThen, isKvsError } from "@kvs/env/internal";
 import type { RowFilter, Timestamp } from "@kvs/txn";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { CollectionView } from "../../plans/collection-view.ts";

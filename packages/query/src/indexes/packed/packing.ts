@@ -16,8 +16,7 @@
  * Decision 0114 has the reasons, and docs/formats/pending-rows.md the bytes.
  */
 import type { AnyDocument, Turns } from "@kvs/codec";
-import type { IndexCaches, Random } from "@kvs/env";
-import type { CacheGroup } from "@kvs/env/internal";
+import type { CacheGroup, IndexCaches, Random } from "@kvs/env/internal";
 import type { Entry, VersionedValue } from "@kvs/txn";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { CollectionView } from "../../plans/collection-view.ts";

@@ -22,7 +22,7 @@ import {
   Mutex,
   type Timer,
   scheduleUpkeep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import type { Timestamp } from "@kvs/txn";
 import type { QueryMemory } from "../../language/query-memory.ts";
 import { showValue } from "../../language/show-value.ts";

@@ -1,6 +1,5 @@
-import { type MemberNames, isShortDocument } from "@kvs/codec";
-import { type Soon } from "@kvs/env";
-import { groupOfOwner } from "@kvs/env/internal";
+import { type MemberNames, isShortDocument } from "@kvs/codec/internal";
+import { type Soon, groupOfOwner } from "@kvs/env/internal";
 import type { Mutation, SecondaryWrites } from "@kvs/txn";
 import type { RowAccess } from "../../rows/row-access.ts";
 import { SPACE_BYTES, storedDocument } from "../../rows/rows.ts";

@@ -3,8 +3,8 @@
  * searches for the text with its last word as a prefix, and takes the words from the documents that it finds.
  */
 import type { DocumentValue, Turns } from "@kvs/codec";
-import { type Sliced, inTurns } from "@kvs/env";
-import { type Analyzer, type TokenSink, lastWordOf } from "@kvs/search";
+import { type Sliced, inTurns } from "@kvs/env/internal";
+import { type Analyzer, type TokenSink, lastWordOf } from "@kvs/search/internal";
 import type { Options } from "./options.ts";
 import type { DocumentValues } from "./search-document.ts";
 import type { PathField } from "./search-paths.ts";

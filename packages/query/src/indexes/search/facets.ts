@@ -9,7 +9,7 @@ import {
   fromHex,
   toHex,
   typeKeyRange,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";

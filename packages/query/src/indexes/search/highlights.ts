@@ -1,6 +1,6 @@
 /** The passages of a found document in which the words of the query stand. They come from the document, not from the index. */
 import type { DocumentValue, Turns } from "@kvs/codec";
-import { inTurns } from "@kvs/env";
+import { inTurns } from "@kvs/env/internal";
 import { type Analyzer, type Highlight, type TokenSink, highlightInSlices } from "@kvs/search";
 import { asDouble } from "../../language/document-meta.ts";
 import type { Translation } from "./operators.ts";

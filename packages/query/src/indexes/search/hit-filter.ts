@@ -6,7 +6,7 @@
  * 3. Otherwise the document of each match is read and tested.
  * 4. Once that has cost about as much as finding all documents of the filter would, their ids are found, and nothing more is read.
  */
-import { type DocumentValue, toHex } from "@kvs/codec";
+import { type DocumentValue, toHex } from "@kvs/codec/internal";
 import type { Query, Searcher } from "@kvs/search";
 import type { FilterNode, ValueTest } from "../../language/filter/filter-node.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";

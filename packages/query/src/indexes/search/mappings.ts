@@ -10,9 +10,9 @@
  *   stop:FIELD           its stop words, if its analyzer is one of KVS's own
  *   value:PATH           its tokens, numbers, dates, booleans, ids and nulls, as value keys
  */
-import { type DocumentValue, toPlain } from "@kvs/codec";
-import { isKvsError, withoutCode } from "@kvs/env";
-import { type Analyzer, LANGUAGES, analyzerOf, autocompleteAnalyzers } from "@kvs/search";
+import { type DocumentValue, toPlain } from "@kvs/codec/internal";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
+import { type Analyzer, LANGUAGES, analyzerOf, autocompleteAnalyzers } from "@kvs/search/internal";
 import { compileAnalyzerPattern } from "../analyzer-patterns.ts";
 import { type Projection, parseProjection } from "../../language/projection/parse-projection.ts";
 import { showValue } from "../../language/show-value.ts";

@@ -1,6 +1,6 @@
 /** Translates the operators of `$search` into a query of terms. To add one, give it a function and a line in `OPERATORS`. */
-import { type DocumentValue, isDate, isDocument } from "@kvs/codec";
-import { isKvsError, withoutCode } from "@kvs/env";
+import { type DocumentValue, isDate, isDocument } from "@kvs/codec/internal";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   type Fuzziness,
   type Query,
@@ -15,7 +15,7 @@ import {
   weighted,
   wildcardQuery,
   wordsQuery,
-} from "@kvs/search";
+} from "@kvs/search/internal";
 import { toDouble } from "../../language/expression/arithmetic.ts";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";

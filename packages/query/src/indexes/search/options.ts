@@ -1,6 +1,6 @@
 /** Reads the objects of Atlas Search's JSON, in definitions and in stages. Each error names its place. */
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
-import { closestName } from "@kvs/env";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
+import { closestName } from "@kvs/env/internal";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { showValue } from "../../language/show-value.ts";
 

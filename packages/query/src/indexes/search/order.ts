@@ -16,7 +16,7 @@ import {
   encodeDocument,
   encodeValueKey,
   isDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { FixedStatistics } from "@kvs/search";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";

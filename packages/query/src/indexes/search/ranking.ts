@@ -1,5 +1,5 @@
 /** Gives the matches of a query in the order of a search, a page at a time. It reads no documents. */
-import { type Turns, decodeValueKey } from "@kvs/codec";
+import { type Turns, decodeValueKey } from "@kvs/codec/internal";
 import type { Hit, Match, Query, Searcher } from "@kvs/search";
 import { TopK } from "../../language/sort/top-k.ts";
 import { type Nearness, magnitudeOf } from "./operators.ts";

@@ -6,9 +6,15 @@
  * 2. `Ranking` gives the ids of the matches in order. Counts, facets and sorts need no documents either.
  * 3. Only the documents that are returned are read, and those that a `filter` must test.
  */
-import { type AnyDocument, type DocumentValue, Long, documentOf, toHex } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, Long, documentOf, toHex } from "@kvs/codec/internal";
 import { type Soon, atOnce } from "@kvs/env";
-import { type AnalyzedDocument, type Match, type Query, type Searcher, matches } from "@kvs/search";
+import {
+  type AnalyzedDocument,
+  type Match,
+  type Query,
+  type Searcher,
+  matches,
+} from "@kvs/search/internal";
 import { type DocumentMeta, asDouble, withMeta } from "../../language/document-meta.ts";
 import { projectStored } from "../../language/projection/project-in-turns.ts";
 import { queryError } from "../../language/query-error.ts";

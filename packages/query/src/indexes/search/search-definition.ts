@@ -1,7 +1,12 @@
 /** The two forms in which a search index is asked for, and the one form in which it is stored. */
-import { type DocumentObject, type DocumentValue, compareValues, documentOf } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  compareValues,
+  documentOf,
+} from "@kvs/codec/internal";
 import { type IndexDefinition } from "@kvs/protocol";
-import { ANALYZERS_VERSION, LANGUAGES } from "@kvs/search";
+import { ANALYZERS_VERSION, LANGUAGES } from "@kvs/search/internal";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { showValue } from "../../language/show-value.ts";
 import { badDefinition } from "../index-error.ts";

@@ -8,7 +8,7 @@ import {
   isDocument,
   memberOf,
   toHex,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Sliced } from "@kvs/env";
 import type { AnalyzedDocument, AnalyzedField, TokenSink } from "@kvs/search";
 import { membersOf } from "../index-keys.ts";

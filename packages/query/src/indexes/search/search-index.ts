@@ -1,6 +1,6 @@
 /** Joins the mappings of a search index, the inverted index of `@kvs/search`, and the packer. */
-import { type DocumentValue, type Turns, compareBytes, decodeValueKey } from "@kvs/codec";
-import { FairCache, inTurns } from "@kvs/env";
+import { type DocumentValue, type Turns, compareBytes, decodeValueKey } from "@kvs/codec/internal";
+import { FairCache, inTurns } from "@kvs/env/internal";
 import {
   type AnalyzedDocument,
   type DocumentChange,

@@ -1,4 +1,4 @@
-import { INDEX_SYNTAX } from "@kvs/protocol";
+import { INDEX_SYNTAX } from "@kvs/protocol/internal";
 import type { RankedKind } from "../ranked-search.ts";
 import { holdsAllValues, mappingAt } from "./mappings.ts";
 import { openSearch } from "./search-cursor.ts";

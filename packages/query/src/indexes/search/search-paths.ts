@@ -1,5 +1,5 @@
 /** Finds the fields of the inverted index that the paths of a query name. */
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
 import type { TextField } from "@kvs/search";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";

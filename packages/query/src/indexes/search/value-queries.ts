@@ -6,8 +6,8 @@ import {
   parseIsoDate,
   toHex,
   typeKeyRange,
-} from "@kvs/codec";
-import { type LeafClause, type Query, anyOf } from "@kvs/search";
+} from "@kvs/codec/internal";
+import { type LeafClause, type Query, anyOf } from "@kvs/search/internal";
 import type { Mapping } from "./mappings.ts";
 import { VALUE, termOf, tokenOf, valueTypeOf } from "./search-document.ts";
 

@@ -15,7 +15,7 @@ import {
   LEAF_REST_OFFSET,
   type Mutation,
   OVERFLOW_PAGE_BYTES,
-} from "@kvs/txn";
+} from "@kvs/txn/internal";
 import type { ReadRows } from "../packed/pending-rows.ts";
 import { pointsOfBucket } from "./points.ts";
 import {

@@ -1,7 +1,7 @@
 /** What the rows of a time series hold, and whether they keep the rules of series-rows.ts. */
 import { type Turns, checkDocument } from "@kvs/codec";
-import { isKvsError, withoutCode } from "@kvs/env";
-import { Bucket, PointFields } from "@kvs/series";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
+import { Bucket, PointFields } from "@kvs/series/internal";
 import { rowRange } from "../../rows/rows.ts";
 import { type ReadRows, isPendingKey } from "../packed/pending-rows.ts";
 import {

@@ -1,5 +1,5 @@
 /** Finds the series and the windows that one query needs, in the rows of directory-rows.ts. */
-import { type Turns, compareValues, decodeExact } from "@kvs/codec";
+import { type Turns, compareValues, decodeExact } from "@kvs/codec/internal";
 import type { KeyInterval } from "@kvs/txn";
 import type { Examined } from "../../plans/plan-reader.ts";
 import type { ReadRows } from "../packed/pending-rows.ts";

@@ -26,7 +26,7 @@ import {
   encodeValueKey,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { KeyInterval } from "@kvs/txn";
 import { SPACE_BYTES, rowKey } from "../../rows/rows.ts";
 import { readNumber, writeNumber } from "../packed/pending-rows.ts";

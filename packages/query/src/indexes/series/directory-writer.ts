@@ -1,6 +1,6 @@
 /** Keeps the rows of directory-rows.ts true, for one commit of the packer. */
-import { type Turns, hasBytesAt } from "@kvs/codec";
-import { PointFields } from "@kvs/series";
+import { type Turns, hasBytesAt } from "@kvs/codec/internal";
+import { PointFields } from "@kvs/series/internal";
 import type { KeyInterval, Mutation } from "@kvs/txn";
 import { type ReadRows, nameOfKey } from "../packed/pending-rows.ts";
 import {

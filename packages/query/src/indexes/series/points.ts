@@ -5,9 +5,9 @@ import {
   encodeDocument,
   hasBytesAt,
   withSortedNames,
-} from "@kvs/codec";
-import { quote } from "@kvs/env";
-import { Bucket, PointFields } from "@kvs/series";
+} from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
+import { Bucket, PointFields } from "@kvs/series/internal";
 import { isPendingKey } from "../packed/pending-rows.ts";
 import { seriesError } from "./series-options.ts";
 import {

@@ -10,7 +10,7 @@ import {
   encodeValueKey,
   isDate,
   typeKeyRange,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { Bucket, FieldSummary } from "@kvs/series";
 import type { Collation } from "../../language/collation/collation.ts";
 import { compileUnindexed } from "../../language/filter/compile-filter.ts";

@@ -1,13 +1,13 @@
 /** The options `timeseries` and `expireAfterSeconds` of a collection. */
-import { entriesOf, isDocument, toPlain } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { entriesOf, isDocument, toPlain } from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import {
   type CollectionChanges,
   type CreateCollectionOptions,
   type GatewayCollectionOptions,
   type TimeSeriesOptions,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import type { IndexKind, NamedDefinition } from "../index-kind.ts";
 
 type Options = CreateCollectionOptions & GatewayCollectionOptions;

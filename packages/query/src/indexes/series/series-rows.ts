@@ -28,7 +28,7 @@ import {
   type DocumentValue,
   crc32,
   encodeValueKey,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { KeyInterval, VersionedValue } from "@kvs/txn";
 import { SPACE_BYTES, rowRange } from "../../rows/rows.ts";
 import { isPendingKey, readNumber, writeNumber } from "../packed/pending-rows.ts";

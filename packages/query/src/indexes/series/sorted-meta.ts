@@ -6,7 +6,7 @@
  * are sorted too, in every filter that selects stored points. Expressions and later stages may have computed what they compare,
  * so their values stay as they are written.
  */
-import { withSortedNames } from "@kvs/codec";
+import { withSortedNames } from "@kvs/codec/internal";
 import { compileUnindexed } from "../../language/filter/compile-filter.ts";
 import type { FilterNode, ValueTest } from "../../language/filter/filter-node.ts";
 import { type DocumentSource, catalogOfSource } from "../../plans/collection-view.ts";

@@ -3,7 +3,7 @@
  * exceptions were found by asking MongoDB 8.3, and include its misspellings, because `$text` promises its results and scores.
  * They decide what an index stores, so they never change.
  */
-import { type Language as Stemmed, stemOf, stopWordsOf } from "@kvs/search";
+import { type Language as Stemmed, stemOf, stopWordsOf } from "@kvs/search/internal";
 
 export type Language = Stemmed | "none";
 

@@ -1,4 +1,4 @@
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
 import { errorAt } from "../../language/expression/operator.ts";
 import { showValue } from "../../language/show-value.ts";
 import { LANGUAGE_NAMES, type Language, languageNamed } from "./languages.ts";

@@ -5,7 +5,7 @@ import {
   documentOf,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type IndexDefinition } from "@kvs/protocol";
 import { parsePath } from "../../language/document-path.ts";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";

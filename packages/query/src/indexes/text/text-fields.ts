@@ -1,4 +1,10 @@
-import { type AnyDocument, type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  entriesOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
 import { type IndexDefinition } from "@kvs/protocol";
 import { indexError } from "../index-error.ts";
 import { type Member, membersOf } from "../index-keys.ts";

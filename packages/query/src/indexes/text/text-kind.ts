@@ -1,4 +1,4 @@
-import { INDEX_SYNTAX } from "@kvs/protocol";
+import { INDEX_SYNTAX } from "@kvs/protocol/internal";
 import type { IndexKind } from "../index-kind.ts";
 import { WILDCARD, checkTextDefinition, refuseWeights } from "./text-definition.ts";
 import { compileTextIndex } from "./text-index.ts";

@@ -4,8 +4,8 @@ import {
   MemberNames,
   type Turns,
   isDocument,
-} from "@kvs/codec";
-import { assert } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { type FilterNode } from "../../language/filter/filter-node.ts";
 import type { IndexKind, IndexSearch } from "../index-kind.ts";
 import { type AccessPath, type DocumentReader, PlannedPath } from "../../plans/access-path.ts";

@@ -4,7 +4,7 @@
  * Lists and documents are in different orders, and all their ids would not fit the memory. So both sides add the checksums of
  * their entries into buckets, by id. If a bucket differs, a second pass over that bucket alone finds the document.
  */
-import { compareBytes, crc32, decodeValueKey, toHex } from "@kvs/codec";
+import { compareBytes, crc32, decodeValueKey, toHex } from "@kvs/codec/internal";
 import { showValue } from "../../language/show-value.ts";
 import type { CheckContext, CheckResult, PackedRange } from "../packed/packing.ts";
 import type { FieldIndex } from "./field-index.ts";

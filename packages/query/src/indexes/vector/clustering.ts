@@ -1,5 +1,5 @@
 /** Finds centroids for quantized vectors, and the nearest centroid for each. Both let others have their turns. */
-import { type Turns, concatBytes } from "@kvs/codec";
+import { type Turns, concatBytes } from "@kvs/codec/internal";
 import type { Random } from "@kvs/env";
 import { type Centroids, KMeans, type VectorSpace } from "@kvs/vector";
 

@@ -1,5 +1,5 @@
 /** One vector field of an index: how its documents become entries, and how the packer keeps its lists. */
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import { Centroids, type VectorMemory } from "@kvs/vector";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { rowRange, spaceOfRow } from "../../rows/rows.ts";

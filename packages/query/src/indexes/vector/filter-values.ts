@@ -10,7 +10,7 @@ import {
   encodeDocument,
   encodeUtf8,
   encodedValueEnd,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import type { Collation } from "../../language/collation/collation.ts";
 import type { DocumentPath } from "../../language/document-path.ts";
 import type { FilterNode } from "../../language/filter/filter-node.ts";

@@ -1,5 +1,5 @@
 /** The changes that one step of the packer makes to the lists of a field, and the writes that they come to. */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import type { PackContext, PackedRows, PackedWrite } from "../packed/packing.ts";
 import { type InvertedLists, type Layout, type StoredList } from "./inverted-lists.ts";
 import { Block, bytesOfEntry, encodeBlock, joinBlocks } from "./vector-block.ts";

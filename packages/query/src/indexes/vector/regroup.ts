@@ -13,7 +13,7 @@
  *
  * Source: Xu et al., "SPFresh: incremental in-place update for billion-scale vector search" (2023).
  */
-import { concatBytes } from "@kvs/codec";
+import { concatBytes } from "@kvs/codec/internal";
 import { Centroids } from "@kvs/vector";
 import type { PackContext } from "../packed/packing.ts";
 import { centroidsOf, nearestCentroids } from "./clustering.ts";

@@ -1,5 +1,5 @@
 /** Blocks of vectors with their ids and filter values, in the form that vector-rows.ts draws. */
-import { readU32 } from "@kvs/codec";
+import { readU32 } from "@kvs/codec/internal";
 import type { ListEntry } from "./vector-rows.ts";
 
 const COUNT_BYTES = 4;

@@ -1,4 +1,4 @@
-import { INDEX_SYNTAX } from "@kvs/protocol";
+import { INDEX_SYNTAX } from "@kvs/protocol/internal";
 import type { RankedKind } from "../ranked-search.ts";
 import { checkVectorDefinition, refuseVectorOptions } from "./vector-definition.ts";
 import { compileVectorIndex } from "./vector-index.ts";

@@ -13,7 +13,7 @@ import {
   encodeUtf8,
   readLength,
   tokenEnd,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { VECTOR_SUBTYPE, VectorType } from "../../language/expression/vectors.ts";
 import { showValue } from "../../language/show-value.ts";

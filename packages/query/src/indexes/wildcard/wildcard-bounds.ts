@@ -2,7 +2,7 @@
  * The bounds of the value in the entries of one path. `FieldSearch` finds them as for an ordered index. That index would also
  * have entries for missing fields and for whole objects and arrays, so conditions that need those are kept from it.
  */
-import { type DocumentValue, encodeValueKey, typeKeyRange } from "@kvs/codec";
+import { type DocumentValue, encodeValueKey, typeKeyRange } from "@kvs/codec/internal";
 import type { FilterNode, ValueTest } from "../../language/filter/filter-node.ts";
 import type { FieldBounds, FieldSearch } from "../../plans/field-bounds.ts";
 import {

@@ -6,8 +6,8 @@ import {
   entriesIn,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol/internal";
 import { parsePath } from "../../language/document-path.ts";
 import { pathsIn, parseProjection } from "../../language/projection/parse-projection.ts";
 import { showValue } from "../../language/show-value.ts";

@@ -1,4 +1,9 @@
-import { type AnyDocument, type DocumentValue, isDocument, isReadableKey } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  isDocument,
+  isReadableKey,
+} from "@kvs/codec/internal";
 import { showValue } from "../../language/show-value.ts";
 import {
   DOCUMENT_ENTRIES_MAX,

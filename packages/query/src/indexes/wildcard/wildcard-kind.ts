@@ -1,4 +1,4 @@
-import { INDEX_SYNTAX } from "@kvs/protocol";
+import { INDEX_SYNTAX } from "@kvs/protocol/internal";
 import type { Index, IndexBase, IndexKind } from "../index-kind.ts";
 import { checkWildcardDefinition, refuseProjection } from "./wildcard-definition.ts";
 import { wildcardEntries } from "./wildcard-entries.ts";

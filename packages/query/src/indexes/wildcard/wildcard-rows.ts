@@ -16,7 +16,7 @@
  *
  * Format: docs/formats/index-rows.md.
  */
-import { type DocumentValue, digestOf, encodeValueKey } from "@kvs/codec";
+import { type DocumentValue, digestOf, encodeValueKey } from "@kvs/codec/internal";
 import { parsePath } from "../../language/document-path.ts";
 import { rowKey } from "../../rows/rows.ts";
 import type { IndexBase, IndexField, IndexLayout } from "../index-kind.ts";

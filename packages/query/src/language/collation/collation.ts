@@ -19,8 +19,8 @@ import {
   documentOf,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
-import { closestName, describeValue, quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { closestName, describeValue, quote } from "@kvs/env/internal";
 import { queryError } from "../query-error.ts";
 import { LOCALES, type Locale, ROOT } from "./locales.ts";
 import {

@@ -1,5 +1,5 @@
 /** Operators on arrays, also as sets. */
-import { type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { type DocumentValue, entriesOf, isDocument, memberOf } from "@kvs/codec/internal";
 import { exactInt, exactLong, isNumber } from "./arithmetic.ts";
 import {
   type Evaluation,

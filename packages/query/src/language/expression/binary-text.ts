@@ -1,5 +1,5 @@
 /** Bytes as texts, in the formats of `$convert`. Source of the alphabets: RFC 4648. */
-import { type Binary, UUID, decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec";
+import { type Binary, UUID, decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec/internal";
 
 export const BINARY_FORMATS = ["auto", "base64", "base64url", "hex", "utf8", "uuid"] as const;
 export type BinaryFormat = (typeof BINARY_FORMATS)[number];

@@ -2,8 +2,8 @@
  * The Gregorian calendar and time zones. A *local* time is a number of milliseconds that, read as UTC, shows what the
  * clocks of a zone show.
  */
-import { DATE_MAX_MS, toDate } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { DATE_MAX_MS, toDate } from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import { type Evaluation, type Value } from "./evaluation.ts";
 import { type Call, errorAt } from "./operator.ts";
 

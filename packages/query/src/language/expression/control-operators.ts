@@ -1,6 +1,6 @@
 /** Operators that compare, decide, bind variables and loop. */
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import { type Evaluator, type Value, isArray, isNullish, isTruthy } from "./evaluation.ts";
 import {
   type Binding,

@@ -13,7 +13,7 @@ import {
   isDocument,
   toDate,
   toExact,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import {
   asDouble,
   checkedLong,

@@ -7,8 +7,8 @@ import {
   isDate,
   isDocument,
   toDate,
-} from "@kvs/codec";
-import { quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import { exactLong } from "./arithmetic.ts";
 import {
   DATE_PARTS,

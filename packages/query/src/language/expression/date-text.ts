@@ -1,5 +1,5 @@
 /** Dates as texts, with and without a format. */
-import { toDate } from "@kvs/codec";
+import { toDate } from "@kvs/codec/internal";
 import {
   DATE_PARTS,
   DAY_MS,

@@ -14,7 +14,7 @@ import {
   RegularExpression,
   entriesOf,
   isDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Random, type TimeZones } from "@kvs/env";
 import { queryError } from "../query-error.ts";
 import { isZero } from "./decimal.ts";

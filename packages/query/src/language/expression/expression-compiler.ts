@@ -14,9 +14,9 @@ import {
   toDate,
   toExact,
   valueRank,
-} from "@kvs/codec";
-import { closestName, isKvsError, quote } from "@kvs/env";
-import { clusterTimeOf } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { closestName, isKvsError, quote } from "@kvs/env/internal";
+import { clusterTimeOf } from "@kvs/protocol/internal";
 import { type Collation, collate } from "../collation/collation.ts";
 import { SEARCH_META } from "../document-meta.ts";
 import { emptyNameCode, parsePath } from "../document-path.ts";

@@ -12,7 +12,7 @@ import {
   entriesOf,
   isDocument,
   toExact,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Random } from "@kvs/env";
 import { md5 } from "@noble/hashes/legacy.js";
 import { sha256 } from "@noble/hashes/sha2.js";

@@ -17,7 +17,7 @@ import {
   unwrapValue,
   wrapValue,
   wrappedLong,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { asDouble, checkedLong, exactLong, intOrLong } from "./arithmetic.ts";
 import { textToBytes } from "./binary-text.ts";
 import { dateOf, decimalFrom, doubleOf, longOf, textOf } from "./conversions.ts";

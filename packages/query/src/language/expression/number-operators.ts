@@ -1,5 +1,5 @@
 /** Operators of arithmetic, trigonometry and bits. */
-import { Decimal128, compareValues, isDate } from "@kvs/codec";
+import { Decimal128, compareValues, isDate } from "@kvs/codec/internal";
 import {
   type NumberValue,
   asDouble,

@@ -6,7 +6,7 @@ import {
   entriesOf,
   isDocument,
   memberOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Evaluation, type Evaluator, type Value, isArray, isNullish } from "./evaluation.ts";
 import { type Call, type Operators, unaryOrNull, variadic } from "./operator.ts";
 

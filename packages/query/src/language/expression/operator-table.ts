@@ -1,4 +1,4 @@
-import { closestName, quote } from "@kvs/env";
+import { closestName, quote } from "@kvs/env/internal";
 import { ARRAY_OPERATORS } from "./array-operators.ts";
 import { CONTROL_OPERATORS } from "./control-operators.ts";
 import { DATE_OPERATORS } from "./date-operators.ts";

@@ -1,6 +1,6 @@
 /** What the families of operators are written with: the place of one call, its arguments, and its errors. */
-import { type DocumentValue, bsonTypeOf, entriesOf, isDocument } from "@kvs/codec";
-import { type Random, closestName, quote } from "@kvs/env";
+import { type DocumentValue, bsonTypeOf, entriesOf, isDocument } from "@kvs/codec/internal";
+import { type Random, closestName, quote } from "@kvs/env/internal";
 import { type QueryErrorCode, queryError } from "../query-error.ts";
 import { argumentCodes } from "./argument-codes.ts";
 import { exactInt, isNumber } from "./arithmetic.ts";

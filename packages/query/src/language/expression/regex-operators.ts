@@ -1,6 +1,6 @@
 /** Operators that search by regular expressions, with the engine of filters. */
-import { type DocumentValue, RegularExpression, toExact } from "@kvs/codec";
-import { isKvsError, withoutCode } from "@kvs/env";
+import { type DocumentValue, RegularExpression, toExact } from "@kvs/codec/internal";
+import { isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   CompiledRegex,
   REGEX_PATTERN_MAX,

@@ -1,6 +1,6 @@
 /** The stages of a pipeline that turn one document into another. */
-import { DocumentBuilder, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
-import { closestName, quote } from "@kvs/env";
+import { DocumentBuilder, type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
+import { closestName, quote } from "@kvs/env/internal";
 import { NO_MEMBER, type Paths } from "../stored/path-reader.ts";
 import { isNumber } from "./arithmetic.ts";
 import {

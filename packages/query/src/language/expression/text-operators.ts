@@ -9,7 +9,7 @@ import {
   encodeUtf8,
   isDate,
   utf8Length,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isNumber, roundedLong } from "./arithmetic.ts";
 import { textOf } from "./conversions.ts";
 import { formatDate } from "./date-text.ts";

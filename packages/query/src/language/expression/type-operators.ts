@@ -12,7 +12,7 @@ import {
   toExact,
   utf8Length,
   withSubtype,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { asDouble, exactInt, isInt, isNumber, numberType, toDouble } from "./arithmetic.ts";
 import {
   BINARY_FORMATS,

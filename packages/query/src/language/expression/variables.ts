@@ -1,5 +1,5 @@
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import { type Collation } from "../collation/collation.ts";
 import { type CompiledExpression, compileExpression } from "./compile-expression.ts";
 import { type ExpressionScope } from "./evaluation.ts";

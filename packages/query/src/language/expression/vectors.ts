@@ -5,7 +5,7 @@
  *
  * Source: MongoDB's specification "BSON Binary Subtype 9 - Vector".
  */
-import { Binary, type DocumentValue, isDocument } from "@kvs/codec";
+import { Binary, type DocumentValue, isDocument } from "@kvs/codec/internal";
 import { asDouble, exactInt, isNumber, numberType, toDouble } from "./arithmetic.ts";
 import { binaryFrom } from "./conversions.ts";
 import { DECIMAL_STEPS, type Evaluation, type Value, isArray, isNullish } from "./evaluation.ts";

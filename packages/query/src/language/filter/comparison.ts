@@ -11,7 +11,7 @@ import {
   compareValues,
   entriesOf,
   valueRank,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Collation, collate } from "../collation/collation.ts";
 import { type ValueQuestion } from "../document-path.ts";
 import { type ComparisonOperator, type ComparisonTest } from "./filter-node.ts";

@@ -1,5 +1,5 @@
-import { type DocumentObject, type DocumentValue, bsonTypeOf } from "@kvs/codec";
-import { unreachable } from "@kvs/env";
+import { type DocumentObject, type DocumentValue, bsonTypeOf } from "@kvs/codec/internal";
+import { unreachable } from "@kvs/env/internal";
 import { type Collation } from "../collation/collation.ts";
 import {
   type DocumentQuestion,

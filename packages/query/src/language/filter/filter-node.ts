@@ -1,4 +1,4 @@
-import { type BsonType, type DocumentValue, bsonTypeOf } from "@kvs/codec";
+import { type BsonType, type DocumentValue, bsonTypeOf } from "@kvs/codec/internal";
 
 /**
  * A filter that was parsed and checked: what the planner reads, `explain` shows and `compileFilter`

@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { type Sliced, atOnce, inTurns } from "@kvs/env";
+import { type Sliced, atOnce, inTurns } from "@kvs/env/internal";
 import {
   type Region,
   type Relation,

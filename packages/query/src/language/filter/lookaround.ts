@@ -7,7 +7,7 @@
  *
  * re2js parses and compiles the pattern, with a group in the place of each lookaround. Only running it is done here.
  */
-import { type Sliced, assert } from "@kvs/env";
+import { type Sliced, assert } from "@kvs/env/internal";
 import { classEnd } from "./regex-extended.ts";
 
 /** Each has one bit for every position of the text. */

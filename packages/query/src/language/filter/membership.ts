@@ -1,5 +1,5 @@
-import { Decimal128, compareValues, type DocumentValue, type Turns } from "@kvs/codec";
-import { type Steps, awaited, finish } from "@kvs/env";
+import { Decimal128, compareValues, type DocumentValue, type Turns } from "@kvs/codec/internal";
+import { type Steps, awaited, finish } from "@kvs/env/internal";
 import { type Collation } from "../collation/collation.ts";
 import { type ValueQuestion } from "../document-path.ts";
 import { sortInTurns } from "../sort/sort-in-turns.ts";

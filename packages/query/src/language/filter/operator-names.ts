@@ -1,5 +1,5 @@
-import { closestName } from "@kvs/env";
-import { INDEX_SYNTAX } from "@kvs/protocol";
+import { closestName } from "@kvs/env/internal";
+import { INDEX_SYNTAX } from "@kvs/protocol/internal";
 import { queryError } from "../query-error.ts";
 
 /** Operators that combine whole filters. */

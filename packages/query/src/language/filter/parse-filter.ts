@@ -1,5 +1,5 @@
 import { type DocumentValue } from "@kvs/codec";
-import { type GivenMember, givenMembers, noFilter } from "@kvs/protocol";
+import { type GivenMember, givenMembers, noFilter } from "@kvs/protocol/internal";
 import { parsePath } from "../document-path.ts";
 import { isNumber, toDouble } from "../expression/arithmetic.ts";
 import { compileExpression } from "../expression/compile-expression.ts";

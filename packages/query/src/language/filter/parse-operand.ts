@@ -1,4 +1,4 @@
-import { type GivenMember, givenMembers, noDocumentValue } from "@kvs/protocol";
+import { type GivenMember, givenMembers, noDocumentValue } from "@kvs/protocol/internal";
 import {
   type BitsOperator,
   type ComparisonOperator,

@@ -4,7 +4,7 @@ import {
   type DocumentValue,
   RegularExpression,
   documentOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { WorkLimit } from "@kvs/geo";
 import {
   type GivenMember,
@@ -13,7 +13,7 @@ import {
   givenMembers,
   givenScalar,
   noDocumentValue,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { queryError } from "../query-error.ts";
 import {
   FILTER_DEPTH_MAX,

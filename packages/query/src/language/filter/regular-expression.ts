@@ -1,6 +1,6 @@
 import { RegularExpression, type Turns } from "@kvs/codec";
-import { assert, atOnce, inTurns } from "@kvs/env";
-import { givenScalar } from "@kvs/protocol";
+import { assert, atOnce, inTurns } from "@kvs/env/internal";
+import { givenScalar } from "@kvs/protocol/internal";
 import { RE2JS } from "re2js";
 import { queryError } from "../query-error.ts";
 import { type RegexTest } from "./filter-node.ts";
@@ -23,7 +23,7 @@ export const REGEX_PATTERN_MAX = 4096;
  * Instructions of a compiled pattern: the most a character of text can cost, in steps of up to 40 ns.
  * The worst patterns need 40 ms for 1000 characters, most 30 µs.
  */
-export const REGEX_INSTRUCTIONS_MAX = 1000;
+const REGEX_INSTRUCTIONS_MAX = 1000;
 
 /**
  * Characters of a text times instructions of the pattern that is tried on it within one turn: a test

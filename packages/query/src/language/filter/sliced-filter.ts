@@ -5,8 +5,8 @@ import {
   type Turns,
   chunksOf,
   entriesOf,
-} from "@kvs/codec";
-import { inTurns } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { inTurns } from "@kvs/env/internal";
 import { COLLATION_COST, type Collation } from "../collation/collation.ts";
 import { type ValueQuestion, parsePath, reachedLists } from "../document-path.ts";
 import { PAUSE_WORK, workOf } from "../element-stack.ts";

@@ -1,4 +1,4 @@
-import { type AnyDocument, type DocumentValue, isDocument } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, isDocument } from "@kvs/codec/internal";
 
 export function isDate(value: unknown): value is Date {
   // oxlint-disable-next-line eslint/no-restricted-globals -- Asks for the class, reads no clock.

@@ -4,7 +4,7 @@ import {
   type DocumentValue,
   documentOf,
   entriesOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isArray, isObject } from "../filter/value-kind.ts";
 import { type Projection, type ProjectionTree } from "./parse-projection.ts";
 

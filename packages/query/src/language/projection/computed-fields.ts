@@ -11,7 +11,7 @@ import {
   type Turns,
   documentOf,
   entriesOf,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Collation } from "../collation/collation.ts";
 import { type ValueQuestion, readMember } from "../document-path.ts";
 import { Evaluation, type Evaluator, type ExpressionScope } from "../expression/evaluation.ts";

@@ -1,5 +1,5 @@
 import { type DocumentValue } from "@kvs/codec";
-import { type GivenMember, givenMembers } from "@kvs/protocol";
+import { type GivenMember, givenMembers } from "@kvs/protocol/internal";
 import { PATH_NAMES_MAX, emptyNameCode, parsePath } from "../document-path.ts";
 import { isNumber, toDouble } from "../expression/arithmetic.ts";
 import { isTruthy } from "../expression/compile-expression.ts";

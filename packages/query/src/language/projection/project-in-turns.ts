@@ -9,7 +9,7 @@ import {
   encodeDocument,
   entriesOf,
   isShortDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.ts";
 import { applyProjection } from "./apply-projection.ts";

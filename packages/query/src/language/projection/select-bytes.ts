@@ -8,6 +8,8 @@ import {
   SHAPE_OF,
   Shape,
   type Turns,
+  ValueSkipper,
+  WIDTH_OF,
   decodeUtf8,
   encodeDocument,
   encodeDocumentInto,
@@ -16,9 +18,7 @@ import {
   readLength,
   rewriteCount,
   tokenEnd,
-  WIDTH_OF,
-} from "@kvs/codec";
-import { ValueSkipper } from "@kvs/codec/internal";
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { queryError } from "../query-error.ts";
 import { type StoredDocument } from "../sort/sorted-runs.ts";

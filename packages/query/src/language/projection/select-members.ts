@@ -2,7 +2,12 @@
  * Applies a projection that computes nothing to a stored document. Members that it leaves out are never decoded, and an
  * inclusion stops at the last member that it names.
  */
-import { type DocumentObject, type DocumentValue, MemberWalk, setMember } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  MemberWalk,
+  setMember,
+} from "@kvs/codec/internal";
 import { type StoredDocument } from "../sort/sorted-runs.ts";
 import { isKept, projectValue } from "./apply-projection.ts";
 import { type Projection } from "./parse-projection.ts";

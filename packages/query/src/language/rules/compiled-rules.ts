@@ -6,8 +6,8 @@ import {
   isDocument,
   memberOf,
   toJson,
-} from "@kvs/codec";
-import { quote } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { quote } from "@kvs/env/internal";
 import {
   type Claims,
   type DocumentRules,
@@ -15,7 +15,7 @@ import {
   type RuleLookup,
   badArgument,
   checkCollectionName,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type DocumentPath, parsePath } from "../document-path.ts";
 import { type FilterNode, fieldsOf } from "../filter/filter-node.ts";
 import { isArray } from "../filter/value-kind.ts";

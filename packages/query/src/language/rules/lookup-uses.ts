@@ -2,7 +2,7 @@
  * Finds the values that a rule can compare with a lookup, called its candidates. A lookup that is
  * too long to read whole is asked only about these: see execution/rule-bindings.ts.
  */
-import { type DocumentValue, isDocument } from "@kvs/codec";
+import { type DocumentValue, isDocument } from "@kvs/codec/internal";
 import { type ValueQuestion, indexOfName, readMember } from "../document-path.ts";
 import { compileFilter } from "../filter/compile-filter.ts";
 import type { FilterNode, ValueTest } from "../filter/filter-node.ts";

@@ -14,8 +14,8 @@ import {
   entriesOf,
   isDocument,
   toDate,
-} from "@kvs/codec";
-import { KvsError, closestName, isKvsError, quote, withoutCode } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { KvsError, closestName, isKvsError, quote, withoutCode } from "@kvs/env/internal";
 import { errorAt } from "../expression/operator.ts";
 import { compileFilter } from "../filter/compile-filter.ts";
 import type { FilterNode, ValueTest } from "../filter/filter-node.ts";

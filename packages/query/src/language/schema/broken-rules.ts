@@ -11,8 +11,8 @@ import {
   entriesIn,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { type Steps } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import { type Compilation } from "./schema-reader.ts";
 import { type Failure, type SchemaNode, type Validation, membersOf } from "./validation.ts";
 

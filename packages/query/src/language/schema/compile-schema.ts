@@ -6,8 +6,8 @@ import {
   encodeDocument,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { KvsError, andThen, finish } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { KvsError, andThen, finish } from "@kvs/env/internal";
 import { queryError } from "../query-error.ts";
 import { showValue } from "../show-value.ts";
 import { BrokenRules } from "./broken-rules.ts";

@@ -1,6 +1,12 @@
 /** The keywords about the members of objects and the elements of arrays. */
-import { type AnyDocument, type DocumentValue, chunksOf, isDocument, memberOf } from "@kvs/codec";
-import { type Steps } from "@kvs/env";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  chunksOf,
+  isDocument,
+  memberOf,
+} from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import { showValue } from "../show-value.ts";
 import { type SchemaReader } from "./schema-reader.ts";
 import {

@@ -9,7 +9,7 @@ import {
   encodeBase64,
   encodeDocument,
   entriesIn,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { parsePath, reachedLists } from "../document-path.ts";
 import { type FilterNode } from "../filter/filter-node.ts";

@@ -1,4 +1,4 @@
-import { type Steps } from "@kvs/env";
+import { type Steps } from "@kvs/env/internal";
 import { classEnd } from "../filter/regex-extended.ts";
 import { CompiledRegex, fromPattern, fromRegExp } from "../filter/regular-expression.ts";
 import { queryError } from "../query-error.ts";

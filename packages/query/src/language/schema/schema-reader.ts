@@ -1,5 +1,5 @@
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { exactLong } from "../expression/arithmetic.ts";
 import { queryError } from "../query-error.ts";
 import { showValue } from "../show-value.ts";

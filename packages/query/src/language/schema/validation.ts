@@ -5,8 +5,8 @@ import {
   type Turns,
   isDocument,
   memberOf,
-} from "@kvs/codec";
-import { type Steps, assert } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps, assert } from "@kvs/env/internal";
 import { queryError } from "../query-error.ts";
 
 /** The first rule that a value breaks. */

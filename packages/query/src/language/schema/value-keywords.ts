@@ -1,6 +1,6 @@
 /** The keywords about a value itself. As in the standard, one for numbers or texts holds for all other values. */
-import { type DocumentValue, bsonTypeOf, compareValues, isDate } from "@kvs/codec";
-import { type Steps } from "@kvs/env";
+import { type DocumentValue, bsonTypeOf, compareValues, isDate } from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import {
   type NumberValue,
   isInt,

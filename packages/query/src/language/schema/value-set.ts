@@ -5,8 +5,8 @@ import {
   crc32,
   encodeValueKey,
   isDocument,
-} from "@kvs/codec";
-import { type Steps } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import { type Validation, membersOf } from "./validation.ts";
 
 /** A `Map` grows by copying itself, 100 ms for a million entries. So many values share one. */

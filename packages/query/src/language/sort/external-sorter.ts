@@ -5,9 +5,9 @@ import {
   type Turns,
   chunksOf,
   isDate,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Environment, type KvsError, ManyFields, type TurnBudget } from "@kvs/env";
-import { type MemoryLimits, type OwnedQuota } from "@kvs/protocol";
+import { type MemoryLimits, type OwnedQuota } from "@kvs/protocol/internal";
 import { type TemporaryFile } from "@kvs/txn";
 import { DecodingMemory } from "../decoding-memory.ts";
 import { queryError } from "../query-error.ts";

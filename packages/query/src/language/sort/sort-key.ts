@@ -5,7 +5,7 @@ import {
   type DocumentValue,
   MinKey,
   type Turns,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, readMember } from "../document-path.ts";

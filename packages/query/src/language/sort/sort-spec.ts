@@ -1,4 +1,4 @@
-import { sortPairs } from "@kvs/protocol";
+import { sortPairs } from "@kvs/protocol/internal";
 import { type Collation } from "../collation/collation.ts";
 import { type DocumentPath, parsePath } from "../document-path.ts";
 import { queryError } from "../query-error.ts";

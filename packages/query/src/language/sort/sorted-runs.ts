@@ -11,8 +11,8 @@ import {
   isDocument,
   prependMember,
   utf8Length,
-} from "@kvs/codec";
-import { assert, isKvsError } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { assert, isKvsError } from "@kvs/env/internal";
 import { type TemporaryFile } from "@kvs/txn";
 import { queryError } from "../query-error.ts";
 import { type SortKey } from "./sort-key.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 
 /** Orders two items: negative if `left` comes first. Items must not be equal: add a number. */
 export type Comparator<T> = (left: T, right: T) => number;

@@ -2,8 +2,7 @@
  * Finds and reads values in an encoded document without decoding it. The first bytes of values are
  * those of msgpack.ts in `@kvs/codec`.
  */
-import { WIDTH_OF, encodedValueEnd, hasBytesAt } from "@kvs/codec";
-import { SKIP_OF } from "@kvs/codec/internal";
+import { SKIP_OF, WIDTH_OF, encodedValueEnd, hasBytesAt } from "@kvs/codec/internal";
 
 /** In place of the offset of a value that the document does not have. */
 export const MISSING = -1;

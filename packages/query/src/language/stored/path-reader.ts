@@ -7,7 +7,7 @@ import {
   decodeUtf8,
   encodeUtf8,
   setMember,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { indexOfName } from "../document-path.ts";
 import {
   contentAt,

@@ -1,5 +1,12 @@
 /** Compares one encoded value with an operand, for the types that need no decoding. */
-import { type DocumentValue, Double, ObjectId, encodeUtf8, hasBytesAt, isDate } from "@kvs/codec";
+import {
+  type DocumentValue,
+  Double,
+  ObjectId,
+  encodeUtf8,
+  hasBytesAt,
+  isDate,
+} from "@kvs/codec/internal";
 import { type ComparisonOperator } from "../filter/filter-node.ts";
 import { numberAt, textStart, valueEnd, wordAt } from "./encoded-values.ts";
 

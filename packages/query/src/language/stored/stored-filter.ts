@@ -17,7 +17,7 @@ import {
   bsonTypeOf,
   decodeExactAt,
   encodeDocument,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type Shortcuts, type TurnBudget } from "@kvs/env";
 import { type Collation } from "../collation/collation.ts";
 import { type ValueQuestion } from "../document-path.ts";

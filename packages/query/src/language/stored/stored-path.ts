@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { indexOfName } from "../document-path.ts";
 import {
   MISSING,

@@ -11,9 +11,9 @@ import {
   isDocument,
   isEncodedArray,
   memberOf,
-} from "@kvs/codec";
-import { type Steps, awaited } from "@kvs/env";
-import { type GivenMember, givenMembers } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { type Steps, awaited } from "@kvs/env/internal";
+import { type GivenMember, givenMembers } from "@kvs/protocol/internal";
 import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, parsePath } from "../document-path.ts";
 import { isNumber, toDouble } from "../expression/arithmetic.ts";

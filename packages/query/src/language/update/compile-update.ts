@@ -1,5 +1,5 @@
-import { type Soon, type Steps, finish } from "@kvs/env";
-import { givenMembers } from "@kvs/protocol";
+import { type Soon, type Steps, finish } from "@kvs/env/internal";
+import { givenMembers } from "@kvs/protocol/internal";
 import { withId } from "./document-id.ts";
 import { Effort, type UpdateContext } from "./effort.ts";
 import { isSame } from "./field-operators.ts";

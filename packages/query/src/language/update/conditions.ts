@@ -1,7 +1,7 @@
 /** The conditions within an update, on elements of arrays: those of `$pull`, and array filters. */
-import { DOCUMENT_DEPTH_MAX } from "@kvs/codec";
-import { KvsError, isKvsError, withoutCode } from "@kvs/env";
-import { givenMembers } from "@kvs/protocol";
+import { DOCUMENT_DEPTH_MAX } from "@kvs/codec/internal";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
+import { givenMembers } from "@kvs/protocol/internal";
 import { type Collation } from "../collation/collation.ts";
 import { FILTER_TESTS_MAX, FILTER_VALUES_MAX, type FilterNode } from "../filter/filter-node.ts";
 import { DOCUMENT_OPERATORS, LOGICAL_OPERATORS } from "../filter/operator-names.ts";

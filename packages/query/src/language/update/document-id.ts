@@ -1,6 +1,6 @@
 /** What updates guarantee of `_id`: it is the first member, and it never changes. */
-import { MemberWalk, compareValues, encodeDocument } from "@kvs/codec";
-import { type Steps } from "@kvs/env";
+import { MemberWalk, compareValues, encodeDocument } from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import { type Effort } from "./effort.ts";
 import { isSame } from "./field-operators.ts";
 import { Rewrite } from "./rewrite.ts";

@@ -6,8 +6,8 @@ import {
   decodeExactInTurns,
   decodedSizeInTurns,
   isShortDocument,
-} from "@kvs/codec";
-import { type Random, type Steps, awaited } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Random, type Steps, awaited } from "@kvs/env/internal";
 import { COLLATION_COST } from "../collation/collation.ts";
 import type { DecodingMemory } from "../decoding-memory.ts";
 import { PAUSE_WORK } from "../element-stack.ts";

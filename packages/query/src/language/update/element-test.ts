@@ -6,8 +6,8 @@ import {
   SHORT_DOCUMENT_BYTES,
   encodeDocument,
   isEncodedObject,
-} from "@kvs/codec";
-import { type Steps, awaited } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps, awaited } from "@kvs/env/internal";
 import { type Collation } from "../collation/collation.ts";
 import { type UnindexedFilter, compileUnindexed } from "../filter/compile-filter.ts";
 import { type FilterNode } from "../filter/filter-node.ts";

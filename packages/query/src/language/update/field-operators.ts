@@ -10,8 +10,8 @@ import {
   isEncodedArray,
   isEncodedObject,
   toDate,
-} from "@kvs/codec";
-import { type Steps } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import { type Collation, collate } from "../collation/collation.ts";
 import {
   type NumberValue,

@@ -12,8 +12,8 @@ import {
   hasBytesAt,
   isEncodedArray,
   isEncodedObject,
-} from "@kvs/codec";
-import { CHANGE_LIMITS } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { CHANGE_LIMITS } from "@kvs/protocol/internal";
 import { addNumbers } from "../expression/arithmetic.ts";
 import { type CompiledUpdate, type UpdateContext } from "./compile-update.ts";
 import { Rewrite } from "./rewrite.ts";

@@ -7,9 +7,15 @@ import {
   isEncodedArray,
   isEncodedObject,
   toExact,
-} from "@kvs/codec";
-import { type KvsError, type Steps, describeValue, isKvsError, withoutCode } from "@kvs/env";
-import { type GivenMember, givenMembers } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import {
+  type KvsError,
+  type Steps,
+  describeValue,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env/internal";
+import { type GivenMember, givenMembers } from "@kvs/protocol/internal";
 import { type Collation } from "../collation/collation.ts";
 
 import { type Rewrite } from "./rewrite.ts";

@@ -1,6 +1,6 @@
-import { checkDocumentSoon } from "@kvs/codec";
-import { type Steps, closestName, isKvsError, quote } from "@kvs/env";
-import { type GivenMember, givenMembers } from "@kvs/protocol";
+import { checkDocumentSoon } from "@kvs/codec/internal";
+import { type Steps, closestName, isKvsError, quote } from "@kvs/env/internal";
+import { type GivenMember, givenMembers } from "@kvs/protocol/internal";
 import { type Collation } from "../collation/collation.ts";
 import { type FilterNode } from "../filter/filter-node.ts";
 import { parseAddToSet, parsePop, parsePull, parsePullAll, parsePush } from "./array-operators.ts";

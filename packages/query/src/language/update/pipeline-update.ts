@@ -8,9 +8,9 @@ import {
   entriesOf,
   isDocument,
   isShortDocument,
-} from "@kvs/codec";
-import { type Steps, isKvsError } from "@kvs/env";
-import { givenMembers } from "@kvs/protocol";
+} from "@kvs/codec/internal";
+import { type Steps, isKvsError } from "@kvs/env/internal";
+import { givenMembers } from "@kvs/protocol/internal";
 import { type Reshape, compileReshape } from "../expression/reshape.ts";
 import { STEP_WORK, type UpdateContext } from "./effort.ts";
 import { tooDeep } from "./operation.ts";

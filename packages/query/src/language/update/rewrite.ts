@@ -5,8 +5,8 @@ import {
   type DocumentValue,
   encodeDocumentInto,
   rewriteCount,
-} from "@kvs/codec";
-import { DONE, type Steps } from "@kvs/env";
+} from "@kvs/codec/internal";
+import { DONE, type Steps } from "@kvs/env/internal";
 import { Effort, type UpdateContext } from "./effort.ts";
 import { Mongo, updateError } from "./update-error.ts";
 

@@ -1,5 +1,5 @@
-import { MemberWalk, isEncodedArray, isEncodedObject } from "@kvs/codec";
-import { type Steps } from "@kvs/env";
+import { MemberWalk, isEncodedArray, isEncodedObject } from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import { type Collation } from "../collation/collation.ts";
 import { indexOfName } from "../document-path.ts";
 import { type FilterNode } from "../filter/filter-node.ts";

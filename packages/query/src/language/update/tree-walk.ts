@@ -1,5 +1,5 @@
-import { MemberWalk, encodeDocument, isEncodedArray, isEncodedObject } from "@kvs/codec";
-import { type Steps, awaited } from "@kvs/env";
+import { MemberWalk, encodeDocument, isEncodedArray, isEncodedObject } from "@kvs/codec/internal";
+import { type Steps, awaited } from "@kvs/env/internal";
 import { STEP_WORK } from "./effort.ts";
 import { type ElementTest } from "./element-test.ts";
 import { type Operation, type Place, describeEncoded, pathOf } from "./operation.ts";

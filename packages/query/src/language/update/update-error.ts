@@ -1,4 +1,4 @@
-import { type BsonType, type DocumentValue, bsonTypeOf } from "@kvs/codec";
+import { type BsonType, type DocumentValue, bsonTypeOf } from "@kvs/codec/internal";
 import { KvsError } from "@kvs/env";
 import { type QueryErrorCode } from "../query-error.ts";
 

@@ -12,7 +12,7 @@
  *
  * Source: MongoDB, src/mongo/db/update/update_object_node.cpp and update_array_node.cpp.
  */
-import { DOCUMENT_DEPTH_MAX, compareStrings } from "@kvs/codec";
+import { DOCUMENT_DEPTH_MAX, compareStrings } from "@kvs/codec/internal";
 import { PATH_MAX_CHARACTERS, parsePath } from "../document-path.ts";
 import { type Operation, tooDeep } from "./operation.ts";
 import { Mongo, updateError } from "./update-error.ts";

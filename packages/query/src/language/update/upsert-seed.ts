@@ -1,5 +1,5 @@
-import { type DocumentValue, compareValues, encodeDocument } from "@kvs/codec";
-import { type Steps } from "@kvs/env";
+import { type DocumentValue, compareValues, encodeDocument } from "@kvs/codec/internal";
+import { type Steps } from "@kvs/env/internal";
 import { type FilterNode } from "../filter/filter-node.ts";
 import { type UpdateContext } from "./effort.ts";
 import { parseSet } from "./field-operators.ts";

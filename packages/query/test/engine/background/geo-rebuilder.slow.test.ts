@@ -1,10 +1,10 @@
 import { encodeDocument } from "@kvs/codec";
 import { type TraceFields, createRandom, sleep } from "@kvs/env";
-import { Encoded, type ExecutorDatabase, aggregateRequest } from "@kvs/protocol";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { Encoded, type ExecutorDatabase, aggregateRequest } from "@kvs/protocol/internal";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
-import { openEngine } from "../../../src/index.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { newStorage } from "../../fixture.ts";
 import { type Opened, type Things, catalogOf } from "../../indexes/fixture.ts";
 import { idsOf, near, point } from "../../indexes/geo/fixture.ts";

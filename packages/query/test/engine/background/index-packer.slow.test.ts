@@ -1,15 +1,16 @@
 import { encodeDocument } from "@kvs/codec";
-import { KvsError, sleep } from "@kvs/env";
-import { subjectOwner } from "@kvs/env/internal";
+import { KvsError, sleep, subjectOwner } from "@kvs/env/internal";
 import {
   type AggregateIntoRequest,
   Encoded,
   ExecutorCollection,
   aggregateRequest,
-} from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { describe, expect, test } from "vitest";
-import { type LocalDatabase, checkIndexes, openEngine } from "../../../src/index.ts";
+import { type LocalDatabase } from "../../../src/index.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import {
   amountOf,
   pendingRange,

@@ -7,7 +7,7 @@ import {
   type HostedDatabase,
   encodeCatalogOptions,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { newStorage, withDatabase } from "../../fixture.ts";
 

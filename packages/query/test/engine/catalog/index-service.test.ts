@@ -1,4 +1,4 @@
-import { sleep, within } from "@kvs/env";
+import { sleep, within } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../../indexes/fixture.ts";

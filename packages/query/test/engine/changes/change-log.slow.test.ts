@@ -5,13 +5,13 @@ import {
   createRandom,
   sleep,
   yieldTurn,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import { type ChangeFeed, type Commit, type Database } from "@kvs/protocol";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type Store } from "@kvs/txn";
 import { expect, test, vi } from "vitest";
 import { SPACE_CHANGES, rowRange } from "../../../src/rows/rows.ts";
-import { openEngine } from "../../../src/index.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { SMALL, collect, newStorage, withDatabase } from "../../fixture.ts";
 
 type Thing = { _id: string; n?: number; text?: string; at?: Date };

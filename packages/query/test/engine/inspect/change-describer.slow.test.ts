@@ -1,9 +1,13 @@
-import { toJson } from "@kvs/codec";
+import { toJson } from "@kvs/codec/internal";
 import { TurnBudget, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { ChangeDescriber, type DescribedChange, openEngine } from "../../../src/index.ts";
+import {
+  ChangeDescriber,
+  type DescribedChange,
+} from "../../../src/engine/inspect/change-describer.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { SMALL, collect, newStorage } from "../../fixture.ts";
 
 type Work = (db: HostedDatabase, wait: () => Promise<void>) => Promise<unknown>;

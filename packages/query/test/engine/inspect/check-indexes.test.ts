@@ -5,11 +5,15 @@ import {
   type HostedDatabase,
   hostedExecutor,
   protocolError,
-} from "@kvs/protocol";
-import { type Mutation, type Store, encodeBatch } from "@kvs/txn";
+} from "@kvs/protocol/internal";
+import { type Mutation, type Store, encodeBatch } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
-import { checkIndexes, checkSomeIndexes, indexAdvice } from "../../../src/index.ts";
+import {
+  checkIndexes,
+  checkSomeIndexes,
+  indexAdvice,
+} from "../../../src/engine/inspect/check-indexes.ts";
 import { Catalog, catalogKey } from "../../../src/indexes/catalog.ts";
 import { collect, newStorage } from "../../fixture.ts";
 import { catalogOf, withThings } from "../../indexes/fixture.ts";

@@ -1,12 +1,12 @@
-import { type HostedDatabase, aggregateRequest, hostedExecutor } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { type HostedDatabase, aggregateRequest, hostedExecutor } from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import {
   DeletionNames,
   type NamedDeletion,
   type WatchedKeys,
-  openEngine,
-} from "../../../src/index.ts";
+} from "../../../src/engine/inspect/deletion-names.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { SMALL, newStorage } from "../../fixture.ts";
 
 test("drops, replacements and deletions are named, and other commits are not", () =>

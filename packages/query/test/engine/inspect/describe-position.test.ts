@@ -1,7 +1,7 @@
 import { encodeKey } from "@kvs/codec";
 import { MAIN_TREE } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { describePosition } from "../../../src/index.ts";
+import { describePosition } from "../../../src/engine/inspect/describe-position.ts";
 import { FIRST_SPACE, SPACE_CATALOG, rowKey, rowRange } from "../../../src/rows/rows.ts";
 import { collect, newStorage } from "../../fixture.ts";
 import { catalogOf, withThings } from "../../indexes/fixture.ts";

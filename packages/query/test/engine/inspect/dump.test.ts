@@ -6,7 +6,7 @@ import {
   type HostedDatabase,
   hostedExecutor,
   migrate,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import { withThings } from "../../indexes/fixture.ts";

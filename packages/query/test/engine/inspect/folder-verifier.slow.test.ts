@@ -1,5 +1,5 @@
-import { type VerifyReport, hostedExecutor } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { type VerifyReport, hostedExecutor } from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { PAGE_BYTES } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../../src/index.ts";

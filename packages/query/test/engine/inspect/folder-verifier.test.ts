@@ -1,8 +1,9 @@
 import { CancelSource } from "@kvs/env";
-import { hostedExecutor } from "@kvs/protocol";
+import { hostedExecutor } from "@kvs/protocol/internal";
 import { PAGE_BYTES } from "@kvs/txn";
 import { expect, test, vi } from "vitest";
-import { checkSomeIndexes, openDatabase } from "../../../src/index.ts";
+import { checkSomeIndexes } from "../../../src/engine/inspect/check-indexes.ts";
+import { openDatabase } from "../../../src/index.ts";
 import { rowRange } from "../../../src/rows/rows.ts";
 import { open } from "../../../wiring/index.ts";
 import { collect, newStorage, withDatabase } from "../../fixture.ts";

@@ -1,5 +1,5 @@
-import { hostedExecutor } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { hostedExecutor } from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { openDatabase } from "../../../src/index.ts";
 import { newStorage } from "../../fixture.ts";

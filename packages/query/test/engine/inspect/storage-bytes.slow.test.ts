@@ -1,5 +1,9 @@
 import { sleep } from "@kvs/env";
-import { type AggregateIntoRequest, aggregateRequest, hostedExecutor } from "@kvs/protocol";
+import {
+  type AggregateIntoRequest,
+  aggregateRequest,
+  hostedExecutor,
+} from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import { withThings } from "../../indexes/fixture.ts";

@@ -1,7 +1,8 @@
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { DatabaseEngine, engineDependenciesOf } from "../../../src/index.ts";
+import { DatabaseEngine } from "../../../src/index.ts";
+import { engineDependenciesOf } from "../../../src/engine/open/open-database.ts";
 import { SMALL, newStorage } from "../../fixture.ts";
 import { withThings } from "../../indexes/fixture.ts";
 

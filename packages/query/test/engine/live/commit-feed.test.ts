@@ -1,7 +1,7 @@
 import { ByteWriter } from "@kvs/codec";
 import { type Environment, sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
-import { encodeBatch } from "@kvs/txn";
+import { InstantWorld } from "@kvs/sim/internal";
+import { encodeBatch } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import {
   type CollectionCommit,

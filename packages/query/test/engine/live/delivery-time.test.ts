@@ -1,5 +1,5 @@
 import { sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { DeliveryTime } from "../../../src/engine/live/delivery-time.ts";
 import { newStorage } from "../../fixture.ts";

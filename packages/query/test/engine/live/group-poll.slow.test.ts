@@ -1,6 +1,6 @@
 import { type Environment, sleep } from "@kvs/env";
 import { type DocumentRules, type HostedDatabase, type LiveResult } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { LiveCollection } from "../../../src/engine/live/live-collection.ts";

@@ -1,6 +1,6 @@
 /** The caller's side of live queries, over a link that fails or delays their polls. */
 import { CancelSource } from "@kvs/env";
-import { type DataRequest, type JoiningCursor, type ReadOptions } from "@kvs/protocol";
+import { type DataRequest, type JoiningCursor, type ReadOptions } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { type Link, errorOf, track, watchedSignal, withLink } from "../link.ts";
 

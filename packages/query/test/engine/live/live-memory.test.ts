@@ -1,5 +1,4 @@
-import { MemoryBudget } from "@kvs/env";
-import { subjectOwner } from "@kvs/env/internal";
+import { MemoryBudget, subjectOwner } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { LiveMemory } from "../../../src/engine/live/live-memory.ts";
 

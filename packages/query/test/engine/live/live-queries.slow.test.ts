@@ -1,8 +1,7 @@
 import { Double } from "@kvs/codec";
-import { type Environment, MemoryBudget, sleep } from "@kvs/env";
-import { subjectOwner } from "@kvs/env/internal";
+import { type Environment, MemoryBudget, sleep, subjectOwner } from "@kvs/env/internal";
 import { type FindQuery, type HostedDatabase, type RequestContext } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";

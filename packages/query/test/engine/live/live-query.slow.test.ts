@@ -1,7 +1,6 @@
 /** The runs of a live query, and what it holds. A slow disk makes a run take virtual time. */
 import { encodeDocument } from "@kvs/codec";
-import { CancelSource, sleep } from "@kvs/env";
-import { subjectOwner } from "@kvs/env/internal";
+import { CancelSource, sleep, subjectOwner } from "@kvs/env/internal";
 import {
   Encoded,
   type FindQuery,
@@ -9,8 +8,8 @@ import {
   type MemoryQuota,
   type RequestContext,
   hostedExecutor,
-} from "@kvs/protocol";
-import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";

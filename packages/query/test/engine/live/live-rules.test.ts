@@ -1,6 +1,6 @@
-import { toDate } from "@kvs/codec";
+import { toDate } from "@kvs/codec/internal";
 import { sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { TIME_STEP_MS } from "../../../src/engine/live/live-rules.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";

@@ -1,7 +1,7 @@
 import { type DocumentObject, Double, encodeDocument } from "@kvs/codec";
 import { TurnBudget } from "@kvs/env";
 import { type FindQuery } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { QueryDispatch, textOfBytes } from "../../../src/engine/live/query-dispatch.ts";
 import { planOf } from "../../../src/plans/query-plan.ts";

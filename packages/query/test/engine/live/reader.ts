@@ -7,7 +7,7 @@ import {
   type LivePosition,
   type RequestContext,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /** The result of a live query at one version. */
 export interface Seen {

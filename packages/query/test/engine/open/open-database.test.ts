@@ -1,9 +1,9 @@
-import { type Environment, sleep, writeFullyAt } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { type Environment, sleep, writeFullyAt } from "@kvs/env/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { type OpenOptions, openDatabase, openEngine } from "../../../src/index.ts";
-import { chooseCacheBytes } from "../../../src/engine/open/open-database.ts";
+import { type OpenOptions, openDatabase } from "../../../src/index.ts";
+import { chooseCacheBytes, openEngine } from "../../../src/engine/open/open-database.ts";
 import { SPACE_EXPIRY, rowKey } from "../../../src/rows/rows.ts";
 import { SMALL, codeIs, newStorage } from "../../fixture.ts";
 

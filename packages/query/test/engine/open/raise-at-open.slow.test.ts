@@ -1,7 +1,7 @@
 /** The first open of a folder of format 1, with crashes and a full disk at each disk call. */
 import { type Environment, createRandom, isKvsError } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
-import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { openEngine } from "../../../src/engine/open/open-database.ts";

@@ -8,8 +8,8 @@ import {
   type RequestContext,
   type RequestOf,
   hostedExecutor,
-} from "@kvs/protocol";
-import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { openDatabase } from "../../../src/index.ts";
 import { SMALL, newStorage } from "../../fixture.ts";

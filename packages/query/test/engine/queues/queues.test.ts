@@ -1,5 +1,10 @@
 /** The races of claims, request by request. The conformance suite has the common cases, and the simulator has the faults. */
-import { type HostedDatabase, type JobResult, QUEUE_PREFIX, hostedExecutor } from "@kvs/protocol";
+import {
+  type HostedDatabase,
+  type JobResult,
+  QUEUE_PREFIX,
+  hostedExecutor,
+} from "@kvs/protocol/internal";
 import { expect, test, vi } from "vitest";
 import { RowStore } from "../../../src/rows/row-store.ts";
 import { newStorage, withDatabase } from "../../fixture.ts";

@@ -9,8 +9,8 @@ import {
   type HostedDatabase,
   aggregateRequest,
   hostedExecutor,
-} from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { PipelineRun } from "../../../src/execution/aggregate/pipeline-run.ts";
 import { openDatabase } from "../../../src/index.ts";

@@ -7,8 +7,8 @@ import {
   type ObservedQuery,
   hostedExecutor,
   searchRequest,
-} from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+} from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { openDatabase } from "../../../src/index.ts";
 import { newStorage } from "../../fixture.ts";

@@ -1,7 +1,7 @@
 /** Generated pipelines give the same results whether or not they are rewritten, and whether or not indexes serve them. */
 import { inspect } from "node:util";
 import { type DocumentObject, encodeDocument } from "@kvs/codec";
-import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
+import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { type Collection, type HostedDatabase, type IndexOrder } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../../tools/toolchain/seeds.ts";

@@ -1,6 +1,6 @@
 /** Wide windows are put together from parts. Each result is compared with that of the same rows as a partition of their own. */
 import { Decimal128, type DocumentObject, Double } from "@kvs/codec";
-import { createRandom, pick } from "@kvs/env";
+import { createRandom, pick } from "@kvs/env/internal";
 import { type Collection } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
 import { Sum } from "../../../src/language/expression/statistic-operators.ts";

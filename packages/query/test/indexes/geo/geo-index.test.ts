@@ -1,6 +1,6 @@
 /** The numbers of errors are those that MongoDB 8.3 gives. */
 import { readFileSync } from "node:fs";
-import { readValueKey } from "@kvs/codec";
+import { readValueKey } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { FIRST_ENTRY } from "../../../src/indexes/index-rows.ts";
 import { SPACE_BYTES, rowRange } from "../../../src/rows/rows.ts";

@@ -1,7 +1,7 @@
 import { ByteWriter, ObjectId, encodeDocument } from "@kvs/codec";
 import { sleep } from "@kvs/env";
-import { type DataRequest, Encoded, hostedExecutor } from "@kvs/protocol";
-import { encodeBatch } from "@kvs/txn";
+import { type DataRequest, Encoded, hostedExecutor } from "@kvs/protocol/internal";
+import { encodeBatch } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";

@@ -1,6 +1,6 @@
-import { toHex } from "@kvs/codec";
+import { toHex } from "@kvs/codec/internal";
 import { type Clock, KvsError, sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { describe, expect, test, vi } from "vitest";
 import { Backlog, Backlogs } from "../../../src/indexes/packed/backlog.ts";
 import { type Amount, NOTHING, pendingKey } from "../../../src/indexes/packed/pending-rows.ts";

@@ -1,7 +1,7 @@
 import { sleep } from "@kvs/env";
 import type { Store } from "@kvs/txn";
 import { expect } from "vitest";
-import { checkIndexes } from "../../../src/index.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { Catalog } from "../../../src/indexes/catalog.ts";
 import { pendingRange } from "../../../src/indexes/packed/pending-rows.ts";
 import { SPACE_CATALOG, keyOfRow, rowRange, spaceOfRow } from "../../../src/rows/rows.ts";

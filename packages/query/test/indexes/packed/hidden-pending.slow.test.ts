@@ -1,5 +1,5 @@
 import { PendingDocuments } from "@kvs/search";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { newStorage } from "../../fixture.ts";

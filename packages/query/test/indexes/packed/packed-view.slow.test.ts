@@ -1,4 +1,4 @@
-import { memberOf } from "@kvs/codec";
+import { memberOf } from "@kvs/codec/internal";
 import { KvsError, sleep } from "@kvs/env";
 import type { Transaction, TransactionOptions } from "@kvs/protocol";
 import { describe, expect, test } from "vitest";

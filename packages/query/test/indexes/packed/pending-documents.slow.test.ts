@@ -1,6 +1,6 @@
 import { queryObjects } from "node:v8";
 import { type Environment, IndexCaches, MemoryBudget, sleep } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";

@@ -4,7 +4,7 @@
  *
  *   01 tag 00 id key → nothing      02 id key → tag      03 → nothing, from a packing until `maintain` has run
  */
-import { compareBytes, decodeUtf8, encodeUtf8, memberOf } from "@kvs/codec";
+import { compareBytes, decodeUtf8, encodeUtf8, memberOf } from "@kvs/codec/internal";
 import { afterAll, beforeAll, beforeEach } from "vitest";
 import { refused } from "../../../src/indexes/index-keys.ts";
 import type { IndexKind, IndexSearch } from "../../../src/indexes/index-kind.ts";

@@ -1,7 +1,7 @@
 import { encodeDocument } from "@kvs/codec";
 import { encodeBucket } from "@kvs/series";
 import { expect, test } from "vitest";
-import { checkIndexes } from "../../../src/index.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { pendingKey } from "../../../src/indexes/packed/pending-rows.ts";
 import {
   encodeMetas,

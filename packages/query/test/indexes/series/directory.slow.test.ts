@@ -1,10 +1,10 @@
 import { Double } from "@kvs/codec";
 import { sleep } from "@kvs/env";
 import type { CreateCollectionOptions, Explanation } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
-import { openEngine } from "../../../src/index.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { encodeEntry } from "../../../src/indexes/catalog.ts";
 import {
   decodeMetas,

@@ -1,6 +1,6 @@
 import { encodeDocument } from "@kvs/codec";
 import { sleep } from "@kvs/env";
-import { CURSOR_BATCH_DEFAULT, hostedExecutor } from "@kvs/protocol";
+import { CURSOR_BATCH_DEFAULT, hostedExecutor } from "@kvs/protocol/internal";
 import { encodeBucket } from "@kvs/series";
 import { expect, test } from "vitest";
 import { bucketKey, seriesOf } from "../../../src/indexes/series/series-rows.ts";

@@ -1,6 +1,6 @@
-import { Double, ObjectId, toHex, encodeDocument } from "@kvs/codec";
+import { Double, ObjectId, toHex, encodeDocument } from "@kvs/codec/internal";
 import { createRandom } from "@kvs/env";
-import { type Executor, ExecutorCollection, hostedExecutor } from "@kvs/protocol";
+import { type Executor, ExecutorCollection, hostedExecutor } from "@kvs/protocol/internal";
 import { describe, expect, test } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../fixture.ts";

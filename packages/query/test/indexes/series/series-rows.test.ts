@@ -1,5 +1,5 @@
 /** The bytes of docs/formats/time-series.md. */
-import { crc32, encodeDocument, encodeUtf8, encodeValueKey, toHex } from "@kvs/codec";
+import { crc32, encodeDocument, encodeUtf8, encodeValueKey, toHex } from "@kvs/codec/internal";
 import { encodeBucket } from "@kvs/series";
 import { expect, test } from "vitest";
 import {

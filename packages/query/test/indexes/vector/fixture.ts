@@ -1,7 +1,8 @@
 import { type Random, createRandom, sleep } from "@kvs/env";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect } from "vitest";
-import { checkIndexes, openEngine } from "../../../src/index.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
+import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { generationOf, stateKey } from "../../../src/indexes/packed/pending-rows.ts";
 import { type Opened, type Things, catalogOf } from "../fixture.ts";
 import { pendingRowCount } from "../packed/fixture.ts";

@@ -1,4 +1,4 @@
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import type { Things } from "../fixture.ts";

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
-import { ByteWriter, toHex } from "@kvs/codec";
-import { type Mutation, type Store, encodeBatch } from "@kvs/txn";
+import { ByteWriter, toHex } from "@kvs/codec/internal";
+import { type Mutation, type Store, encodeBatch } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
-import { checkIndexes } from "../../../src/index.ts";
+import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { rowKeyOfId } from "../../../src/rows/document-id.ts";
 import { FIRST_SPACE, keyOfRow, rowKey, rowRange } from "../../../src/rows/rows.ts";
 import { collect, newStorage } from "../../fixture.ts";

@@ -1,4 +1,4 @@
-import { compareStrings, digestOf, encodeUtf8 } from "@kvs/codec";
+import { compareStrings, digestOf, encodeUtf8 } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import {
   COLLATED_CHARACTERS_MAX,

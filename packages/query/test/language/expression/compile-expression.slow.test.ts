@@ -6,7 +6,7 @@ import {
   decodeExact,
   encodeDocument,
   toExact,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { createRandom } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { describe, expect, test } from "vitest";

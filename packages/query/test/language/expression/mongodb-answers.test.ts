@@ -11,7 +11,7 @@ import {
   compareValues,
   encodeDocument,
   toExact,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { EJSON } from "bson";

@@ -1,4 +1,4 @@
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { RE2JS } from "re2js";
 import { expect, test } from "vitest";
 import { type Program } from "../../../src/language/filter/lookaround.ts";

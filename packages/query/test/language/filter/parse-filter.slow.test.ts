@@ -2,15 +2,12 @@ import { type KvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
+import { compileFilter, parseFilter, parseProjection, parseSort } from "../../../src/index.ts";
 import {
-  compileFilter,
   FILTER_DEPTH_MAX,
   FILTER_TESTS_MAX,
   FILTER_VALUES_MAX,
-  parseFilter,
-  parseProjection,
-  parseSort,
-} from "../../../src/index.ts";
+} from "../../../src/language/filter/filter-node.ts";
 import { document } from "../../arbitrary.ts";
 
 function errorOf(filter: unknown): string {

@@ -2,14 +2,14 @@ import { type KvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
+import { compileFilter, parseFilter } from "../../../src/index.ts";
 import {
-  compileFilter,
-  parseFilter,
+  CompiledRegex,
   REGEX_PATTERN_MAX,
   REGEX_WORK_MAX,
-} from "../../../src/index.ts";
+  fromPattern,
+} from "../../../src/language/filter/regular-expression.ts";
 import { stripExtended } from "../../../src/language/filter/regex-extended.ts";
-import { CompiledRegex, fromPattern } from "../../../src/language/filter/regular-expression.ts";
 
 function isFound(pattern: string | RegExp, text: string, options?: string): boolean {
   const operand =

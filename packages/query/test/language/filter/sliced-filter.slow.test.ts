@@ -1,4 +1,4 @@
-import { decodeExactListedInTurns, encodeDocument } from "@kvs/codec";
+import { decodeExactListedInTurns, encodeDocument } from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";

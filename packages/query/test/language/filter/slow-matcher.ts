@@ -1,4 +1,4 @@
-import { compareValues, type DocumentValue } from "@kvs/codec";
+import { compareValues, type DocumentValue } from "@kvs/codec/internal";
 
 /**
  * MongoDB's matcher in the plainest form: a generator of what a path reaches, written after the

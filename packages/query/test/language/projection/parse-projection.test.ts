@@ -1,6 +1,7 @@
 import { type KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { parseProjection, PROJECTION_FIELDS_MAX } from "../../../src/index.ts";
+import { parseProjection } from "../../../src/index.ts";
+import { PROJECTION_FIELDS_MAX } from "../../../src/language/projection/parse-projection.ts";
 
 function errorOf(projection: unknown): string {
   try {

@@ -1,4 +1,9 @@
-import { type DocumentObject, decodeDocument, decodeObjectInto, encodeDocument } from "@kvs/codec";
+import {
+  type DocumentObject,
+  decodeDocument,
+  decodeObjectInto,
+  encodeDocument,
+} from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";

@@ -1,4 +1,4 @@
-import { decodeExactInto, decodeObjectInto, encodeDocument } from "@kvs/codec";
+import { decodeExactInto, decodeObjectInto, encodeDocument } from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";

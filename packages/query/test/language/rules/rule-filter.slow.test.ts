@@ -1,4 +1,4 @@
-import { ObjectId, toDate } from "@kvs/codec";
+import { ObjectId, toDate } from "@kvs/codec/internal";
 import { sleep } from "@kvs/env";
 import type { Database, DocumentRules } from "@kvs/protocol";
 import { expect, test } from "vitest";

@@ -7,7 +7,7 @@ import {
   decodeExactListedInTurns,
   encodeDocument,
   toExact,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { describe, expect, test } from "vitest";
 import { SCHEMA_MAX_BYTES, compileSchema } from "../../../src/language/schema/compile-schema.ts";
 import { SUBSCHEMAS_MAX } from "../../../src/language/schema/schema-reader.ts";

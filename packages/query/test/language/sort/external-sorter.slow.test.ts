@@ -1,6 +1,6 @@
 import { type DocumentObject, decodeDocument, encodeDocument } from "@kvs/codec";
 import { type Environment, MemoryBudget, TurnBudget, createRandom } from "@kvs/env";
-import { type DiskContext, InstantWorld, SimStorage } from "@kvs/sim";
+import { type DiskContext, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { ExternalSorter } from "../../../src/language/sort/external-sorter.ts";

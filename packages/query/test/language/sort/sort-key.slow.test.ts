@@ -1,11 +1,11 @@
-import { compareValues, type DocumentObject, type DocumentValue } from "@kvs/codec";
+import { compareValues, type DocumentObject, type DocumentValue } from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { aggregate } from "mingo";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
-import { compareDocuments, compareSortKeys, parseSort, sortKeyOf } from "../../../src/index.ts";
+import { compareDocuments, parseSort } from "../../../src/index.ts";
+import { compareSortKeys, sortKeyInTurns, sortKeyOf } from "../../../src/language/sort/sort-key.ts";
 import { document, value } from "../../arbitrary.ts";
-import { sortKeyInTurns } from "../../../src/language/sort/sort-key.ts";
 
 function sorted(documents: readonly unknown[], sort: unknown): readonly unknown[] {
   const spec = parseSort(sort);

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { parseSort, SORT_FIELDS_MAX } from "../../../src/index.ts";
+import { parseSort } from "../../../src/index.ts";
+import { SORT_FIELDS_MAX } from "../../../src/language/sort/sort-spec.ts";
 
 function fields(sort: unknown): readonly unknown[] {
   return parseSort(sort).map(({ path, direction }) => [path.text, direction]);

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
-import { TopK } from "../../../src/index.ts";
+import { TopK } from "../../../src/language/sort/top-k.ts";
 
 const ascending = (left: number, right: number): number => left - right;
 

@@ -1,8 +1,8 @@
 /** Compares queries that evaluate stored bytes with the same queries on decoded documents. */
 import { Decimal128, Double, ObjectId } from "@kvs/codec";
-import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
-import { ExecutorCollection, hostedExecutor } from "@kvs/protocol";
-import { InstantWorld } from "@kvs/sim";
+import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
+import { ExecutorCollection, hostedExecutor } from "@kvs/protocol/internal";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { repeats, seeds } from "../../../../../tools/toolchain/seeds.ts";
 import { PipelineRun } from "../../../src/execution/aggregate/pipeline-run.ts";

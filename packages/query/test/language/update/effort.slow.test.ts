@@ -1,4 +1,4 @@
-import { type DocumentValue, compareBytes, concatBytes, encodeDocument } from "@kvs/codec";
+import { type DocumentValue, compareBytes, concatBytes, encodeDocument } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { parseCollation } from "../../../src/language/collation/collation.ts";
 import { parseFilter } from "../../../src/language/filter/parse-filter.ts";

@@ -1,5 +1,5 @@
 import { type AnyDocument, Decimal128, type DocumentValue, decodeExact } from "@kvs/codec";
-import { finish } from "@kvs/env";
+import { finish } from "@kvs/env/internal";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";

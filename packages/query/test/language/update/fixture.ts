@@ -6,7 +6,7 @@ import {
   entriesOf,
   isDocument,
   toExact,
-} from "@kvs/codec";
+} from "@kvs/codec/internal";
 import { type KvsError, type Random, isKvsError } from "@kvs/env";
 import { expect } from "vitest";
 import { parseCollation } from "../../../src/language/collation/collation.ts";

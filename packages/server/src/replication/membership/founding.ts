@@ -29,7 +29,7 @@
  * like etcd's `--initial-cluster-state`, tends to stay set. A refused node never rejoins by itself: its disk is usually just
  * not mounted, and it would copy all data to the system disk.
  */
-import { crc32, encodeUtf8 } from "@kvs/codec";
+import { crc32, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, type Timer, isKvsError } from "@kvs/env";
 import {
   type ClusterStatus,

@@ -1,7 +1,7 @@
-import { FIRST_FORMAT, crc32, encodeUtf8, newestFormat } from "@kvs/codec";
-import { type Environment, assert, randomId } from "@kvs/env";
+import { FIRST_FORMAT, crc32, encodeUtf8, newestFormat } from "@kvs/codec/internal";
+import { type Environment, assert, randomId } from "@kvs/env/internal";
 import { type ClusterStatus, type Invitation, type NodeRecord } from "@kvs/protocol";
-import { removeTree, storePaths } from "@kvs/txn";
+import { removeTree, storePaths } from "@kvs/txn/internal";
 import { serverError } from "../../base/server-error.ts";
 import { askNode } from "../../calls/ask-node.ts";
 import { type ClusterNode, type ClusterOptions, addressOf } from "../cluster-options.ts";

@@ -13,7 +13,7 @@
  * 5. The verdict is stored, or each restart would serve the empty database for a moment.
  */
 import { type Environment, isKvsError, sleep } from "@kvs/env";
-import { type ClusterStatus, protocolError } from "@kvs/protocol";
+import { type ClusterStatus, protocolError } from "@kvs/protocol/internal";
 import { serverError } from "../../base/server-error.ts";
 import { askNode } from "../../calls/ask-node.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";

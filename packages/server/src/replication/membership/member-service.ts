@@ -1,4 +1,4 @@
-import { type Environment, ignoreFailure } from "@kvs/env";
+import { type Environment, ignoreFailure } from "@kvs/env/internal";
 import { type NetworkTransport, type NodeId, type RaftNode } from "@kvs/raft";
 import { askNode } from "../../calls/ask-node.ts";
 import { type ClusterOptions, addressOf } from "../cluster-options.ts";

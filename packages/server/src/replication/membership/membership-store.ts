@@ -1,5 +1,5 @@
-import { FIRST_FORMAT } from "@kvs/codec";
-import { type Environment, assert } from "@kvs/env";
+import { FIRST_FORMAT } from "@kvs/codec/internal";
+import { type Environment, assert } from "@kvs/env/internal";
 import {
   type HostedDatabase,
   type NodeLocation,

@@ -1,5 +1,5 @@
-import { FIRST_FORMAT, fromHex, toHex } from "@kvs/codec";
-import { type Environment, KEY_BYTES, NONCE_BYTES, TAG_BYTES, isKvsError } from "@kvs/env";
+import { FIRST_FORMAT, fromHex, toHex } from "@kvs/codec/internal";
+import { type Environment, KEY_BYTES, NONCE_BYTES, TAG_BYTES, isKvsError } from "@kvs/env/internal";
 import {
   CLUSTER_VERSION,
   type Invitation,
@@ -7,7 +7,7 @@ import {
   type JoinToken,
   checkNodeName,
   protocolError,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { parseAddress } from "../cluster-options.ts";
 import { type MembershipSettings } from "./membership-settings.ts";

@@ -1,8 +1,7 @@
-import { FIRST_FORMAT, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec";
-import { type Environment, KvsError, Mutex, assert, isKvsError } from "@kvs/env";
+import { FIRST_FORMAT, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec/internal";
+import { type Environment, KvsError, Mutex, assert, isKvsError } from "@kvs/env/internal";
 import { type Founder, type NodeRecord } from "@kvs/protocol";
-import { type StoreOptions, makeDirectory, replaceFile } from "@kvs/txn";
-import { baselineFormat } from "@kvs/txn/internal";
+import { type StoreOptions, baselineFormat, makeDirectory, replaceFile } from "@kvs/txn/internal";
 import * as z from "zod/mini";
 import { readSmallFile } from "../../base/read-small-file.ts";
 import { serverError } from "../../base/server-error.ts";

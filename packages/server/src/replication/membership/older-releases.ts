@@ -12,7 +12,7 @@
  */
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type Environment, type KvsError } from "@kvs/env";
-import { type ClusterStatus, protocolError } from "@kvs/protocol";
+import { type ClusterStatus, protocolError } from "@kvs/protocol/internal";
 import { askNode } from "../../calls/ask-node.ts";
 import { type ClusterOptions, addressOf } from "../cluster-options.ts";
 import { type NodeFile } from "./node-file.ts";

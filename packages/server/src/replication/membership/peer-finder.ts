@@ -1,4 +1,4 @@
-import { type Environment, type Timer, shuffle } from "@kvs/env";
+import { type Environment, type Timer, shuffle } from "@kvs/env/internal";
 import { type ClusterStatus, type Founder } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { askNode } from "../../calls/ask-node.ts";

@@ -1,6 +1,6 @@
 import { type Clock, sleep } from "@kvs/env";
 import { type NodeRecord, type Survival } from "@kvs/protocol";
-import { type NodeId, type RaftNode, membersOf } from "@kvs/raft";
+import { type NodeId, type RaftNode, membersOf } from "@kvs/raft/internal";
 import { type MembershipSettings } from "./membership-settings.ts";
 import { type Roster, hasAnswered } from "./roster.ts";
 import { survivalOf } from "./survival.ts";

@@ -5,7 +5,7 @@ import {
   type NodeLocation,
   type NodeRecord,
 } from "@kvs/protocol";
-import { type Configuration, type NodeId, type RaftNode, membersOf } from "@kvs/raft";
+import { type Configuration, type NodeId, type RaftNode, membersOf } from "@kvs/raft/internal";
 import { locationOf, preferredRegionOf } from "./location.ts";
 import { type MemberList } from "./membership-store.ts";
 

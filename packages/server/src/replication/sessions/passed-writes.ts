@@ -21,7 +21,7 @@
  * 4. A write below the floor of its session has been answered, and is forgotten.
  */
 import { type Clock } from "@kvs/env";
-import { type NumberedWrite, protocolError } from "@kvs/protocol";
+import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
 
 /** Stands for all keys. No lock key is empty. */
 const ANY_KEY = "";

@@ -1,5 +1,5 @@
 import { isKvsError } from "@kvs/env";
-import { type NumberedWrite, protocolError } from "@kvs/protocol";
+import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { type PassedWrites } from "./passed-writes.ts";
 import { NO_EFFECT } from "./session-table.ts";

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, crc32 } from "@kvs/codec";
-import { type Environment, assert, readFullyAt } from "@kvs/env";
-import { type Timestamp, replaceFile, timestampFromMs } from "@kvs/txn";
+import { type Environment, assert, readFullyAt } from "@kvs/env/internal";
+import { type Timestamp, replaceFile, timestampFromMs } from "@kvs/txn/internal";
 import { serverError } from "../../base/server-error.ts";
 import { type Command } from "../command.ts";
 

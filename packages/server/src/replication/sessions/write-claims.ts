@@ -1,4 +1,4 @@
-import { type NumberedWrite, protocolError } from "@kvs/protocol";
+import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../../base/server-error.ts";
 import { type SessionState, type SessionTable } from "./session-table.ts";

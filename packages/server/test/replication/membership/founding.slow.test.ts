@@ -1,6 +1,6 @@
-import { crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { createRandom, isKvsError } from "@kvs/env";
-import { type ClusterStatus, clusterStatusDocument } from "@kvs/protocol";
+import { type ClusterStatus, clusterStatusDocument } from "@kvs/protocol/internal";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../../tools/toolchain/seeds.ts";

@@ -1,5 +1,5 @@
 import { type Environment } from "@kvs/env";
-import { openEngine } from "@kvs/query/engine";
+import { openEngine } from "@kvs/query/engine/internal";
 import { expect, test } from "vitest";
 import { ReplicatedNode } from "../../../src/nodes/replicated-node.ts";
 import { recoverCluster } from "../../../src/replication/membership/recover-cluster.ts";

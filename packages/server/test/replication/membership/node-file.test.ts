@@ -1,4 +1,4 @@
-import { MemoryDisk, noTestHooks } from "@kvs/env";
+import { MemoryDisk, noTestHooks } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
 import { NodeFile } from "../../../src/replication/membership/node-file.ts";

@@ -1,6 +1,6 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, sleep } from "@kvs/env";
-import { type ClusterStatus, clusterStatusDocument } from "@kvs/protocol";
+import { type ClusterStatus, clusterStatusDocument } from "@kvs/protocol/internal";
 import { InProcessHub, type Message, type RaftTransport } from "@kvs/raft";
 import { Simulation } from "@kvs/sim";
 import { beforeEach, expect, test } from "vitest";

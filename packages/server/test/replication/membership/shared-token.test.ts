@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "@kvs/codec";
+import { decodeUtf8 } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { withReplicas } from "../../replicas/replica-world.ts";
 import { type ClusterWorld, withNodes } from "../cluster-world.ts";

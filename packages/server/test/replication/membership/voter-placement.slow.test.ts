@@ -1,4 +1,4 @@
-import { type Random, createRandom, shuffle } from "@kvs/env";
+import { type Random, createRandom, shuffle } from "@kvs/env/internal";
 import { type LossUnit } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../../tools/toolchain/seeds.ts";

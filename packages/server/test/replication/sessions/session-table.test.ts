@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { timestampFromMs } from "@kvs/txn";
+import { timestampFromMs } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { type Command } from "../../../src/replication/command.ts";
 import { SessionTable } from "../../../src/replication/sessions/session-table.ts";

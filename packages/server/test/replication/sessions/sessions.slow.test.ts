@@ -1,6 +1,6 @@
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import { type HostedDatabase, type NumberedWrite, hostedExecutor } from "@kvs/protocol";
+import { type HostedDatabase, type NumberedWrite, hostedExecutor } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "../cluster-world.ts";

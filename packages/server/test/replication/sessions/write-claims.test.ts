@@ -1,5 +1,5 @@
 import { type NumberedWrite } from "@kvs/protocol";
-import { timestampFromMs } from "@kvs/txn";
+import { timestampFromMs } from "@kvs/txn/internal";
 import { beforeEach, expect, test } from "vitest";
 import { SessionTable } from "../../../src/replication/sessions/session-table.ts";
 import { WriteClaims } from "../../../src/replication/sessions/write-claims.ts";

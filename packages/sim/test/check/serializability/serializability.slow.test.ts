@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { seeds } from "../../../../../tools/toolchain/seeds.ts";
-import { type Random, createRandom, pick } from "@kvs/env";
+import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { type MicroOperation, type HistoryValue } from "../../../src/check/history.ts";
 import { type AnomalyType, isForbidden } from "../../../src/check/serializability/anomaly.ts";
 import { hasSerialOrder } from "./serial-search.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type HistoryValue, type MicroOperation } from "../../../src/check/history.ts";
 import {
   type Transaction,

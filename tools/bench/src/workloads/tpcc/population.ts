@@ -1,5 +1,5 @@
 /** TPC-C's initial database (clause 4.3.3.1). It is the same in every run. */
-import { type Random, createRandom, shuffle } from "@kvs/env";
+import { type Random, createRandom, shuffle } from "@kvs/env/internal";
 import { type Skew, between, nonUniform, textOf } from "../distributions.ts";
 import { type System, load } from "../system.ts";
 import {

@@ -1,4 +1,4 @@
-import { type Random, shuffle, unreachable } from "@kvs/env";
+import { type Random, shuffle, unreachable } from "@kvs/env/internal";
 import { type Skew, between, nonUniform } from "../distributions.ts";
 import {
   DISTRICTS_PER_WAREHOUSE,

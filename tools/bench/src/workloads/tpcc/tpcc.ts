@@ -1,4 +1,4 @@
-import { createRandom, unreachable } from "@kvs/env";
+import { createRandom, unreachable } from "@kvs/env/internal";
 import { runCallers } from "../../load.ts";
 import { type Sample } from "../../sample.ts";
 import { type System } from "../system.ts";

@@ -5,7 +5,7 @@
  * so that it waits or fails before it has done other work. All write in the same order of collections and ids, which
  * rules out deadlocks. Each read asks for the fields that its clause retrieves.
  */
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import {
   AFTER_IDS,
   type Change,

@@ -1,4 +1,4 @@
-import { type Random, isKvsError, pick } from "@kvs/env";
+import { type Random, isKvsError, pick } from "@kvs/env/internal";
 import { type Database, type Transaction, transactionAcross } from "@kvs/protocol";
 
 /** Some stores by their names, whose balances under the key of the group add up to 0. */

@@ -7,8 +7,8 @@
  * 1. The clusters resolve all that they have prepared, while no program runs.
  * 2. `resolveAcross` resolves the rest, and leaves no decision behind.
  */
-import { connectWith } from "@kvs/client";
-import { type Environment, KvsError, isKvsError, pick, sleep } from "@kvs/env";
+import { connectWith } from "@kvs/client/internal";
+import { type Environment, KvsError, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type Database, type RequestType, resolveAcross } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { NodeSource, ReplicatedNode, Server } from "@kvs/server";

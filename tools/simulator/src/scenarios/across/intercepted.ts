@@ -6,7 +6,7 @@ import {
   ExecutorDatabase,
   PassedTransaction,
   type RequestType,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 
 /** A database whose requests of one type pass `intercept`, which may send them or not. */
 export function intercepted(

@@ -1,5 +1,5 @@
-import { pick, type Random } from "@kvs/env";
-import { NO_FAULTS } from "@kvs/sim";
+import { pick, type Random } from "@kvs/env/internal";
+import { NO_FAULTS } from "@kvs/sim/internal";
 import { type ClusterOverrides } from "../cluster/cluster-knobs.ts";
 import { drawTargetKnobs, type TargetKnobs } from "./faulty-target.ts";
 

@@ -15,7 +15,7 @@ import {
   pick,
   type Random,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type NodeBackupStatus,
   type ReplicatedNode,

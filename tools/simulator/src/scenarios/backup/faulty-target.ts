@@ -1,6 +1,6 @@
 import { type ObjectStore } from "@kvs/archive/core";
 import { MemoryObjectStore, type ObjectStoreFaults } from "@kvs/archive/testing";
-import { type Environment, pick, type Random, sleep } from "@kvs/env";
+import { type Environment, pick, type Random, sleep } from "@kvs/env/internal";
 import { type SimHost, type Simulation } from "@kvs/sim";
 import { type Trouble } from "../cluster/cluster-extension.ts";
 

@@ -8,8 +8,8 @@
  */
 import { type RestoreMoment, type RestoreRange, readRestoreWindow } from "@kvs/archive/core";
 import { MemoryObjectStore } from "@kvs/archive/testing";
-import { type Environment, pick, type Random } from "@kvs/env";
-import { timestampFromMs, timestampToMs } from "@kvs/txn";
+import { type Environment, pick, type Random } from "@kvs/env/internal";
+import { timestampFromMs, timestampToMs } from "@kvs/txn/internal";
 import { findDifference } from "../cluster/replica-rows.ts";
 import { type RunDriver } from "../cluster/run-driver.ts";
 import { type Journal } from "../cluster/workloads/journal.ts";

@@ -7,7 +7,7 @@ import {
   type Random,
   sleep,
 } from "@kvs/env";
-import { openEngine } from "@kvs/query/engine";
+import { openEngine } from "@kvs/query/engine/internal";
 import { type DiskCall, type SimHost, SimStorage, type Simulation } from "@kvs/sim";
 import { type ClusterNotes } from "../cluster/cluster-notes.ts";
 import { DATABASE } from "../cluster/node-process.ts";

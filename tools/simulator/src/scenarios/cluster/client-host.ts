@@ -1,5 +1,5 @@
-import { type ConnectedDatabase, connectWith } from "@kvs/client";
-import { type Environment, isKvsError, pick, sleep } from "@kvs/env";
+import { type ConnectedDatabase, connectWith } from "@kvs/client/internal";
+import { type Environment, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { OTHER_DATABASE } from "./cluster-client.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 import { DATABASE } from "./node-process.ts";

@@ -1,4 +1,4 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 
 /** The fault of a client whose connections break, again and again. */

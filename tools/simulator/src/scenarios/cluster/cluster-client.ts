@@ -1,6 +1,6 @@
-import { assert, type Environment, isKvsError, type Random, sleep } from "@kvs/env";
+import { assert, type Environment, isKvsError, type Random, sleep } from "@kvs/env/internal";
 import { type Database, type Transaction, type ValueEntry } from "@kvs/protocol";
-import { type HistoryCall, type KeyValueOperation, type MicroOperation } from "@kvs/sim";
+import { type HistoryCall, type KeyValueOperation, type MicroOperation } from "@kvs/sim/internal";
 import { type ClusterHistory } from "./cluster-history.ts";
 import { type ClusterKnobs } from "./cluster-knobs.ts";
 import { type ClusterNotes } from "./cluster-notes.ts";

@@ -6,7 +6,7 @@ import {
   type KeyValueOperation,
   type TimedOperation,
   validateHistory,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import { TimedHistory } from "../timed-history.ts";
 
 /** Operations on one key; more make the search long. */

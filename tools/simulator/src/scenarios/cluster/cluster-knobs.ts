@@ -1,6 +1,6 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { type ReplicatedNodeOptions } from "@kvs/server";
-import { drawFaultPlan, type FaultPlan, NO_FAULTS } from "@kvs/sim";
+import { drawFaultPlan, type FaultPlan, NO_FAULTS } from "@kvs/sim/internal";
 import { type FocusName } from "../model/focuses.ts";
 import { FULL_FOLLOWERS_MS } from "./full-followers.ts";
 

@@ -9,8 +9,8 @@
  *   audit     all is read and compared; then power fails everywhere, and from the disks alone again
  *   verify    the product compares all copies itself
  */
-import { createRandom, pick, type Random, shuffle } from "@kvs/env";
-import { type Nemesis, QUIET_LINK, Simulation, startNemesis } from "@kvs/sim";
+import { createRandom, pick, type Random, shuffle } from "@kvs/env/internal";
+import { type Nemesis, QUIET_LINK, Simulation, startNemesis } from "@kvs/sim/internal";
 import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace, hasBeenFull } from "../disk-space.ts";

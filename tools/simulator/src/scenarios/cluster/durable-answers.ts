@@ -1,4 +1,4 @@
-import { type Random, shuffle } from "@kvs/env";
+import { type Random, shuffle } from "@kvs/env/internal";
 import { type SimStorage, Simulation } from "@kvs/sim";
 import { connect } from "./client-host.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";

@@ -1,4 +1,4 @@
-import { type Random, shuffle } from "@kvs/env";
+import { type Random, shuffle } from "@kvs/env/internal";
 import { SimStorage } from "@kvs/sim";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 

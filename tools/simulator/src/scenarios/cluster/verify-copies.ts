@@ -1,5 +1,5 @@
 /** The product's own comparison of all copies, as a check of simulations. */
-import { connectWith } from "@kvs/client";
+import { connectWith } from "@kvs/client/internal";
 import { type Environment } from "@kvs/env";
 import { type VerifyReport } from "@kvs/protocol";
 import { type ReplicatedNode } from "@kvs/server";

@@ -1,5 +1,5 @@
 import { isKvsError } from "@kvs/env";
-import { checkIndexes } from "@kvs/query/engine";
+import { checkIndexes } from "@kvs/query/engine/internal";
 import { type Store } from "@kvs/txn";
 import { type ClusterNotes } from "../cluster/cluster-notes.ts";
 

@@ -4,9 +4,22 @@
  *   safety  clients work; the power fails at a drawn disk call, the disk fails and is full; each recovery is checked
  *   audit   all is healed: the database is opened once more, and all is read and compared
  */
-import { type Environment, type Random, createRandom, isKvsError, pick, sleep } from "@kvs/env";
-import { openEngine } from "@kvs/query/engine";
-import { NO_FAULTS, type SimHost, Simulation, drawFaultPlan, startNemesis } from "@kvs/sim";
+import {
+  type Environment,
+  type Random,
+  createRandom,
+  isKvsError,
+  pick,
+  sleep,
+} from "@kvs/env/internal";
+import { openEngine } from "@kvs/query/engine/internal";
+import {
+  NO_FAULTS,
+  type SimHost,
+  Simulation,
+  drawFaultPlan,
+  startNemesis,
+} from "@kvs/sim/internal";
 import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import {
   type ClientDependencies,

@@ -1,6 +1,6 @@
 /** Builds, replaces and drops the indexes of a subject, while its holder writes. */
 import { encodeDocument } from "@kvs/codec";
-import { isKvsError, pick, sleep } from "@kvs/env";
+import { isKvsError, pick, sleep } from "@kvs/env/internal";
 import { Encoded } from "@kvs/protocol";
 import { collectionOf } from "../documents/workloads/collections.ts";
 import type { Index } from "./feature.ts";

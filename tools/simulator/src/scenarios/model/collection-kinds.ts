@@ -1,4 +1,4 @@
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { CASELESS, type CollectionKind } from "./feature.ts";
 import { VALID } from "./state.ts";
 

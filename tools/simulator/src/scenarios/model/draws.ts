@@ -1,5 +1,5 @@
 /** Draws of documents, ids and options that all kinds of requests share. */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { CASELESS, type Collation, type Draw, type Setup } from "./feature.ts";
 import type { Sort } from "./judges.ts";
 import { type Doc, type Fields, present, textOf } from "./values.ts";

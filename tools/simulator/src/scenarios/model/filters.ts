@@ -1,5 +1,5 @@
 /** Filters as data: a plain matcher for the operators that the model uses, and a generator whose operands are stored values. */
-import { type Random, pick, shuffle } from "@kvs/env";
+import { type Random, pick, shuffle } from "@kvs/env/internal";
 import { drawSome } from "../documents/workloads/collections.ts";
 import type { Draw, Index } from "./feature.ts";
 import { isInRegion } from "./regions.ts";

@@ -11,7 +11,7 @@
  * 3. Other steps build and drop indexes, whoever holds their subject.
  * 4. The audit goes on with steps until the run has reached the states that its focus requires, and fails if it cannot.
  */
-import { type Random, pick, sleep } from "@kvs/env";
+import { type Random, pick, sleep } from "@kvs/env/internal";
 import { type ClusterClient } from "../cluster/cluster-client.ts";
 import { type Workload } from "../cluster/workload.ts";
 import { changeIndex, finishBuilds } from "./change-indexes.ts";

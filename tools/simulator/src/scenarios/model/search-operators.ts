@@ -1,5 +1,5 @@
 /** The operators of `$search` as data: their generator, and a plain scorer that reads every document. */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { drawSome } from "../documents/workloads/collections.ts";
 import type { Draw } from "./feature.ts";
 import { drawBound, matches } from "./filters.ts";

@@ -1,5 +1,5 @@
 /** What the processes of a run of the model differ in from production, so that a few dozen documents reach every state. */
-import { type Clock, type Environment, createRandom, pick, sleep } from "@kvs/env";
+import { type Clock, type Environment, createRandom, pick, sleep } from "@kvs/env/internal";
 import { type Store } from "@kvs/txn";
 import { type ClusterNotes } from "../cluster/cluster-notes.ts";
 import { auditIndexes } from "../documents/audit-indexes.ts";

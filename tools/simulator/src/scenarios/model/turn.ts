@@ -1,12 +1,12 @@
 /** What a client does with a subject while it holds it: writes and reads, each compared with the model. */
-import { type Random, isKvsError, pick, shuffle } from "@kvs/env";
+import { type Random, isKvsError, pick, shuffle } from "@kvs/env/internal";
 import {
   type Database,
   type DatabaseExecutor,
   type HostedDatabase,
   type ReadOptions,
   hostedExecutor,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type ClusterClient, hadNoEffect } from "../cluster/cluster-client.ts";
 import { collectionOf } from "../documents/workloads/collections.ts";
 import { drawWeighted } from "./draws.ts";

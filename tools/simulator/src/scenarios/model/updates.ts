@@ -1,5 +1,5 @@
 /** Updates as data: a plain interpreter for the operators that the model uses, and their generator. */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { drawSome } from "../documents/workloads/collections.ts";
 import { fieldsOf } from "./draws.ts";
 import type { Draw } from "./feature.ts";

@@ -1,5 +1,5 @@
 /** The texts of documents, for search indexes and text indexes. No word is a stop word or has a stem of its own. */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { drawSome } from "../documents/workloads/collections.ts";
 import type { Draw } from "./feature.ts";
 import { type Doc } from "./values.ts";

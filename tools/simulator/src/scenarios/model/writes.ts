@@ -1,5 +1,5 @@
 /** Every write of documents: the call that makes it, and what it must do and answer. */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import {
   type BulkOperation,
   type BulkResult,

@@ -1,4 +1,4 @@
-import { type ClientOptions, type ConnectedDatabase, connectWith } from "@kvs/client";
+import { type ClientOptions, type ConnectedDatabase, connectWith } from "@kvs/client/internal";
 import { type Environment, sleep } from "@kvs/env";
 import { CLUSTER_VERSION } from "@kvs/protocol";
 import {

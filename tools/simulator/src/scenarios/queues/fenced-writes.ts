@@ -6,7 +6,7 @@
  * 3. A write is stored if it was answered, and is not if it was refused.
  * 4. After the faults, every process gets the lease, whoever has died with it.
  */
-import { pick, sleep } from "@kvs/env";
+import { pick, sleep } from "@kvs/env/internal";
 import { type Lease } from "@kvs/protocol";
 import { type ClusterClient, hadNoEffect } from "../cluster/cluster-client.ts";
 import { type Workload } from "../cluster/workload.ts";

@@ -7,14 +7,14 @@
  * 4. A job runs no earlier than its delay allows, if the clocks are right.
  * 5. After the faults, the collection of the queue comes to hold only failed jobs.
  */
-import { isKvsError, pick, within } from "@kvs/env";
+import { isKvsError, pick, within } from "@kvs/env/internal";
 import {
   type Database,
   type Job,
   type JobDescription,
   QUEUE_PREFIX,
   type Transaction,
-} from "@kvs/protocol";
+} from "@kvs/protocol/internal";
 import { type ClusterClient, hadNoEffect } from "../cluster/cluster-client.ts";
 import { type Workload } from "../cluster/workload.ts";
 import { drawTransaction } from "../documents/workloads/collections.ts";

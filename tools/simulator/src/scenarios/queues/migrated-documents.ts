@@ -5,7 +5,7 @@
  * 2. A walk replaces whole documents, and yet loses no update of a client.
  * 3. `migrate` returns only when its revision is complete.
  */
-import { isKvsError, pick, sleep } from "@kvs/env";
+import { isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type Migration, defineDatabase, migrate, migrationStatus } from "@kvs/protocol";
 import { type ClusterClient, hadNoEffect } from "../cluster/cluster-client.ts";
 import { type Workload } from "../cluster/workload.ts";

@@ -4,7 +4,7 @@
  *
  * The processes that have lived through the faults must finish the work. New ones, or a new leader, would hide one that is stuck.
  */
-import { type Environment, type Random, createRandom, pick, sleep } from "@kvs/env";
+import { type Environment, type Random, createRandom, pick, sleep } from "@kvs/env/internal";
 import { type ReplicatedNodeOptions } from "@kvs/server";
 import { connect } from "../cluster/client-host.ts";
 import { type ClusterExtension, type Trouble } from "../cluster/cluster-extension.ts";

@@ -1,4 +1,4 @@
-import { crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 
 /** What a client asks of a register. Every value is written once. */
 export interface RegisterCommand {

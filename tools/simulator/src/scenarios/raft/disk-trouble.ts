@@ -1,4 +1,4 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { type RaftFleet } from "./raft-fleet.ts";
 
 /** Mean time between two such faults, in ticks. */

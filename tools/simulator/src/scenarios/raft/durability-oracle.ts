@@ -1,7 +1,12 @@
-import { assert } from "@kvs/env";
-import { type Configuration, DiskSnapshotStore, quorumCommitted, type RaftNode } from "@kvs/raft";
+import { assert } from "@kvs/env/internal";
+import {
+  type Configuration,
+  DiskSnapshotStore,
+  quorumCommitted,
+  type RaftNode,
+} from "@kvs/raft/internal";
 import { WalLogStore } from "@kvs/raft/wal";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { hashPayload } from "./command.ts";
 import { type RaftFleet } from "./raft-fleet.ts";
 import { committedConfiguration } from "./raft-judge.ts";

@@ -5,7 +5,7 @@ import {
   gatherSnapshot,
   type LogPoint,
   chunksOf,
-} from "@kvs/raft";
+} from "@kvs/raft/internal";
 import { type MachineWitness, RegisterMachine } from "./register-machine.ts";
 
 /** Entries between two saves, at least. */

@@ -1,4 +1,4 @@
-import { pick, type Random, shuffle } from "@kvs/env";
+import { pick, type Random, shuffle } from "@kvs/env/internal";
 import { type NetworkFault } from "@kvs/sim";
 import { type RaftFleet } from "./raft-fleet.ts";
 

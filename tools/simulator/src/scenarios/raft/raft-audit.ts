@@ -1,6 +1,6 @@
 /** Lets time pass under the eyes of the judge, and asks what must come to pass in it. */
 import { isKvsError } from "@kvs/env";
-import { voteResult } from "@kvs/raft";
+import { voteResult } from "@kvs/raft/internal";
 import { type SimHost } from "@kvs/sim";
 import { type Stress } from "../stress.ts";
 import { type RaftFleet } from "./raft-fleet.ts";

@@ -1,4 +1,4 @@
-import { type Environment, isKvsError, pick, sleep } from "@kvs/env";
+import { type Environment, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type RaftNode, readByLease } from "@kvs/raft";
 import { encodeCommand } from "./command.ts";
 import { type RaftFleet } from "./raft-fleet.ts";

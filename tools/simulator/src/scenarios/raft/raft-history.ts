@@ -1,4 +1,4 @@
-import { checkRegisterHistory, type HistoryCall, validateHistory } from "@kvs/sim";
+import { checkRegisterHistory, type HistoryCall, validateHistory } from "@kvs/sim/internal";
 import { type TimedCall, TimedHistory } from "../timed-history.ts";
 
 /** Operations on one register; more make the search long. */

@@ -11,7 +11,7 @@ import {
   type Message,
   payloadAt,
   type RaftNode,
-} from "@kvs/raft";
+} from "@kvs/raft/internal";
 import { hashPayload } from "./command.ts";
 import { type KnownLog } from "./known-log.ts";
 import { type AppliedEntry, type RegisterMachine } from "./register-machine.ts";

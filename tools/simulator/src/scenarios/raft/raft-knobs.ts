@@ -1,6 +1,6 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { type ConfigurationInput, type RaftSettings } from "@kvs/raft";
-import { drawFaultPlan, type FaultPlan, NO_FAULTS } from "@kvs/sim";
+import { drawFaultPlan, type FaultPlan, NO_FAULTS } from "@kvs/sim/internal";
 import { LEADER_TROUBLES, type LeaderTroubleKind } from "./leader-trouble.ts";
 
 /** All that one seed decides before anything happens. */

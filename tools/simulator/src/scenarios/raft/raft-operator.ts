@@ -1,4 +1,4 @@
-import { type Environment, isKvsError, pick, type Random, sleep } from "@kvs/env";
+import { type Environment, isKvsError, pick, type Random, sleep } from "@kvs/env/internal";
 import { type Configuration, type MembershipOperation, type RaftNode } from "@kvs/raft";
 import { type RaftFleet } from "./raft-fleet.ts";
 

@@ -1,4 +1,4 @@
-import { quorumCommitted } from "@kvs/raft";
+import { quorumCommitted } from "@kvs/raft/internal";
 import { type Member } from "./raft-judge.ts";
 
 /** Counts the states that a member came into; called when it changed, before that is remembered. */

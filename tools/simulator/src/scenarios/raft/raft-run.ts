@@ -8,7 +8,7 @@
  *   quiesce   all are healed: the leader stays, everybody comes to the same state
  *   audit     power fails everywhere; from the disks alone the same again
  */
-import { pick, type Random, shuffle } from "@kvs/env";
+import { pick, type Random, shuffle } from "@kvs/env/internal";
 import {
   type Nemesis,
   NO_FAULTS,
@@ -16,7 +16,7 @@ import {
   type SimHost,
   Simulation,
   startNemesis,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { Stress } from "../stress.ts";
 import { DurabilityOracle } from "./durability-oracle.ts";

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import {
   countOf,
   type EntryBatch,
@@ -8,7 +8,7 @@ import {
   lastIndexOf,
   type LogPoint,
   payloadAt,
-} from "@kvs/raft";
+} from "@kvs/raft/internal";
 import { decodeCommand, hashPayload } from "./command.ts";
 
 /** Results of compare-and-set that are remembered for who waits for them. */

@@ -1,6 +1,6 @@
 import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { type HostedDatabase, type NodeLocation } from "@kvs/protocol";
-import { ReadReplica, Server } from "@kvs/server";
+import { ReadReplica, Server } from "@kvs/server/internal";
 import { type ClusterFleet } from "../cluster/cluster-fleet.ts";
 import { DATABASE } from "../cluster/node-process.ts";
 

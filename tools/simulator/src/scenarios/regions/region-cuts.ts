@@ -1,4 +1,4 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { type Simulation } from "@kvs/sim";
 import { type Trouble } from "../cluster/cluster-extension.ts";
 

@@ -1,6 +1,6 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { type NodeLocation } from "@kvs/protocol";
-import { NO_FAULTS } from "@kvs/sim";
+import { NO_FAULTS } from "@kvs/sim/internal";
 import { type ClusterOverrides, drawPlan } from "../cluster/cluster-knobs.ts";
 
 export const REGIONS = ["eu", "us", "ap"] as const;

@@ -5,7 +5,7 @@
  *   audit    the replicas equal the voters; the voters are spread, and the leader is in the preferred region;
  *            a remote link carries each write once; the cluster serves without a region if its voters allow that
  */
-import { createRandom, type Environment, pick, type Random, sleep } from "@kvs/env";
+import { createRandom, type Environment, pick, type Random, sleep } from "@kvs/env/internal";
 import { CLUSTER_VERSION, type Database, type NodeLocation } from "@kvs/protocol";
 import { type ReplicatedNode, type ReplicatedNodeOptions } from "@kvs/server";
 import { type SeedOptions, type SeedResult } from "../../scenario.ts";

@@ -1,7 +1,6 @@
 /** A state machine of registers that shows each step to the judge, in every form that a service accepts. */
-import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Environment, sleep } from "@kvs/env";
-import { readFile, replaceFile } from "@kvs/env/internal";
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
+import { type Environment, readFile, replaceFile, sleep } from "@kvs/env/internal";
 import { type ServiceMachine } from "@kvs/raft/node";
 import { type CommandJudge, type Progress } from "./command-judge.ts";
 

@@ -5,10 +5,16 @@
  *   healed    every node is a voter or knows of its removal; each member commits; all agree
  *   restart   power fails everywhere; the same holds again
  */
-import { type Environment, isKvsError, pick, type Random, shuffle, sleep } from "@kvs/env";
+import { type Environment, isKvsError, pick, type Random, shuffle, sleep } from "@kvs/env/internal";
 import { startService } from "@kvs/raft/internal";
 import { type ServiceOptions } from "@kvs/raft/node";
-import { drawFaultPlan, QUIET_LINK, type SimHost, Simulation, startNemesis } from "@kvs/sim";
+import {
+  drawFaultPlan,
+  QUIET_LINK,
+  type SimHost,
+  Simulation,
+  startNemesis,
+} from "@kvs/sim/internal";
 import { fileSystemOf, type SeedOptions, type SeedResult } from "../../scenario.ts";
 import { RaftHistory } from "../raft/raft-history.ts";
 import { CommandJudge } from "./command-judge.ts";

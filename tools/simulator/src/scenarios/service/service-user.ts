@@ -1,5 +1,12 @@
 /** The program around one open service: it submits, reads, and administers the group. */
-import { CancelSource, type Environment, isKvsError, pick, type Random, sleep } from "@kvs/env";
+import {
+  CancelSource,
+  type Environment,
+  isKvsError,
+  pick,
+  type Random,
+  sleep,
+} from "@kvs/env/internal";
 import { type CallOptions, type Service } from "@kvs/raft/node";
 import { type RaftHistory } from "../raft/raft-history.ts";
 import { type CommandJudge, type Submitter } from "./command-judge.ts";

@@ -1,5 +1,5 @@
-import { type ConnectedDatabase, connectWith } from "@kvs/client";
-import { type Environment, isKvsError, pick, sleep } from "@kvs/env";
+import { type ConnectedDatabase, connectWith } from "@kvs/client/internal";
+import { type Environment, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type ClusterFleet } from "../cluster/cluster-fleet.ts";
 import { DATABASE } from "../cluster/node-process.ts";
 

@@ -1,4 +1,4 @@
-import { type Environment, pick, type Random } from "@kvs/env";
+import { type Environment, pick, type Random } from "@kvs/env/internal";
 import { type StandbyStatus } from "@kvs/protocol";
 import {
   NodeSource,
@@ -8,8 +8,8 @@ import {
   type RoleNode,
   Server,
   SiteNode,
-} from "@kvs/server";
-import { archiveSource, clusterBackup } from "@kvs/server/backup";
+} from "@kvs/server/internal";
+import { archiveSource, clusterBackup } from "@kvs/server/backup/internal";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { type FaultyTarget } from "../backup/faulty-target.ts";
 import { type ClusterFleet } from "../cluster/cluster-fleet.ts";

@@ -1,4 +1,4 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { drawTargetKnobs, type TargetKnobs } from "../backup/faulty-target.ts";
 import { type ClusterOverrides } from "../cluster/cluster-knobs.ts";
 import { drawWideAreaKnobs } from "../regions/regions-knobs.ts";

@@ -12,12 +12,19 @@
  * 5. After a blackout, a majority of the standby is promoted without the primary, whatever its positions and however long its
  *    copies take.
  */
-import { connectWith } from "@kvs/client";
-import { createRandom, type Environment, pick, type Random, shuffle, sleep } from "@kvs/env";
+import { connectWith } from "@kvs/client/internal";
+import {
+  createRandom,
+  type Environment,
+  pick,
+  type Random,
+  shuffle,
+  sleep,
+} from "@kvs/env/internal";
 import { type StandbyStatus } from "@kvs/protocol";
 import { ReplicatedNode } from "@kvs/server";
-import { type LogEnd, StoppedCommits } from "@kvs/server/backup";
-import { QUIET_LINK, Simulation, startNemesis } from "@kvs/sim";
+import { type LogEnd, StoppedCommits } from "@kvs/server/backup/internal";
+import { QUIET_LINK, Simulation, startNemesis } from "@kvs/sim/internal";
 import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { FaultyTarget } from "../backup/faulty-target.ts";
 import { Restorer } from "../backup/restorer.ts";

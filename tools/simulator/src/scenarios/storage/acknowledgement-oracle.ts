@@ -1,4 +1,4 @@
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { Store, type StoreOptions } from "@kvs/txn";
 import { findState, readContent } from "./audit.ts";
 import { requireSilence } from "./canary.ts";

@@ -1,5 +1,5 @@
-import { type Environment, type Random, assert, createRandom } from "@kvs/env";
-import { BlockHashes, type DiskCall, InstantWorld, SimStorage } from "@kvs/sim";
+import { type Environment, type Random, assert, createRandom } from "@kvs/env/internal";
+import { BlockHashes, type DiskCall, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type StoreOptions } from "@kvs/txn";
 import { StorageViolation } from "./audit.ts";
 import { ChangeWatch } from "./change-watch.ts";

@@ -1,5 +1,5 @@
-import { type Random, pick } from "@kvs/env";
-import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim";
+import { type Random, pick } from "@kvs/env/internal";
+import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { MAIN, ModelledStore } from "./modelled-store.ts";
 import { recover } from "./recover.ts";
 import { range } from "./script.ts";

@@ -1,4 +1,4 @@
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type SimStorage } from "@kvs/sim";
 import { type Damage } from "./damage-explorer.ts";
 import { type Allowance } from "./store-model.ts";

@@ -1,5 +1,5 @@
 import { type Environment, isKvsError } from "@kvs/env";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { Store, type StoreOptions } from "@kvs/txn";
 import { StorageViolation, findState, isSame, readContent } from "./audit.ts";
 import { MAIN } from "./modelled-store.ts";

@@ -1,5 +1,5 @@
 import { createRandom } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type StoreOptions } from "@kvs/txn";
 import { type Damage } from "./damage-explorer.ts";
 import { MAIN, ModelledStore } from "./modelled-store.ts";

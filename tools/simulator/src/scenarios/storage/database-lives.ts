@@ -1,6 +1,13 @@
-import { type Environment, type Random, createRandom, pick, sleep, yieldTurn } from "@kvs/env";
+import {
+  type Environment,
+  type Random,
+  createRandom,
+  pick,
+  sleep,
+  yieldTurn,
+} from "@kvs/env/internal";
 import { type HostedDatabase, type Transaction } from "@kvs/protocol";
-import { openEngine } from "@kvs/query/engine";
+import { openEngine } from "@kvs/query/engine/internal";
 import { type SimHost, Simulation } from "@kvs/sim";
 
 const STORE = { path: "database", memoryBytes: 16 * 4096, segmentBytes: 64 << 10 };

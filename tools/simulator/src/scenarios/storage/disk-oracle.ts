@@ -1,6 +1,6 @@
 import { type Disk, type Environment, type File } from "@kvs/env";
-import { PAGE_BYTES, PAGE_LSN_OFFSET } from "@kvs/pager";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { PAGE_BYTES, PAGE_LSN_OFFSET } from "@kvs/pager/internal";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { Wal } from "@kvs/wal";
 import { giveSpaceBack } from "../disk-space.ts";
 

@@ -1,4 +1,4 @@
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type CrashSubject } from "./crash-explorer.ts";
 import { LONG_LOADS } from "./cut-load.ts";
 import { type PlannedMutation } from "./modelled-store.ts";

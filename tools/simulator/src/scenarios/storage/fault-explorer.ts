@@ -1,5 +1,5 @@
 import { type Environment, createRandom, isKvsError } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { StorageViolation, auditStore, auditStructure, findState, readContent } from "./audit.ts";
 import { MAIN } from "./modelled-store.ts";

@@ -1,5 +1,5 @@
 import { type Environment, createRandom, isKvsError } from "@kvs/env";
-import { InstantWorld, SimStorage } from "@kvs/sim";
+import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store, type StoreOptions, restoreCopy } from "@kvs/txn";
 import { StorageViolation, auditStructure, findState, readContent } from "./audit.ts";
 import { hasCanary } from "./canary.ts";

@@ -1,4 +1,4 @@
-import { type Environment, type TestHooks, KvsError, assert, isKvsError } from "@kvs/env";
+import { type Environment, type TestHooks, KvsError, assert, isKvsError } from "@kvs/env/internal";
 import { type Mutation, Store, type StoreOptions } from "@kvs/txn";
 import { type HotCopies } from "./hot-copies.ts";
 import { type ModelMutation, type StoreModel } from "./store-model.ts";

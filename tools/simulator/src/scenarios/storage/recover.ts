@@ -1,5 +1,5 @@
 import { type Random } from "@kvs/env";
-import { InstantWorld, type SimStorage } from "@kvs/sim";
+import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { type Entry, Store, type StoreOptions } from "@kvs/txn";
 import {
   type Content,

@@ -1,5 +1,5 @@
-import { assert, createRandom } from "@kvs/env";
-import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim";
+import { assert, createRandom } from "@kvs/env/internal";
+import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type StoreOptions } from "@kvs/txn";
 import { StorageViolation, auditStore } from "./audit.ts";
 import { MAIN, ModelledStore } from "./modelled-store.ts";

@@ -1,4 +1,11 @@
-import { type Environment, type Random, createRandom, isKvsError, pick, sleep } from "@kvs/env";
+import {
+  type Environment,
+  type Random,
+  createRandom,
+  isKvsError,
+  pick,
+  sleep,
+} from "@kvs/env/internal";
 import {
   type DiskCall,
   type DiskVerdict,
@@ -7,7 +14,7 @@ import {
   type SimHost,
   drawFaultPlan,
   startNemesis,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import {
   CRASH_IMAGES,
   CRASH_POINTS,

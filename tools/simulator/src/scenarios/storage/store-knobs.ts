@@ -1,7 +1,7 @@
-import { FIRST_FORMAT } from "@kvs/codec";
-import { type Random, pick } from "@kvs/env";
-import { SIM_EPOCH_MS } from "@kvs/sim";
-import { timestampToMs } from "@kvs/txn";
+import { FIRST_FORMAT } from "@kvs/codec/internal";
+import { type Random, pick } from "@kvs/env/internal";
+import { SIM_EPOCH_MS } from "@kvs/sim/internal";
+import { timestampToMs } from "@kvs/txn/internal";
 import { type ModelledOptions } from "./modelled-store.ts";
 import { toyKeyProvider } from "./toy-key-provider.ts";
 import { boundaryLengths } from "./values.ts";

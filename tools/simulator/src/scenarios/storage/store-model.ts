@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env";
+import { assert } from "@kvs/env/internal";
 import { type ModelKey, toModelKey } from "./model-key.ts";
 
 /** One change of one key, in a tree named by name. */

@@ -1,4 +1,4 @@
-import { KEY_BYTES, type KeyProvider, KvsError, type WrappedKey, assert } from "@kvs/env";
+import { KEY_BYTES, type KeyProvider, KvsError, type WrappedKey, assert } from "@kvs/env/internal";
 
 const MASTER_KEY = "toy";
 const MASK = 0x5a;

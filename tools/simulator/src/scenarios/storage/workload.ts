@@ -1,5 +1,5 @@
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
-import { type Environment, type Random, isKvsError, pick, sleep } from "@kvs/env";
+import { type Environment, type Random, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type Entry, type Snapshot, Store } from "@kvs/txn";
 import {
   type Content,

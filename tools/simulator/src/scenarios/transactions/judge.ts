@@ -4,7 +4,7 @@ import {
   type Transaction,
   checkTransactions,
   isForbidden,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import { type Isolation } from "@kvs/txn";
 import { type RunNotes } from "./run-notes.ts";
 import { type StoreWitness, asAsked } from "./store-witness.ts";

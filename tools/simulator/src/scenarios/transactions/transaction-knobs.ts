@@ -1,4 +1,4 @@
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type Isolation, type StoreOptions } from "@kvs/txn";
 
 const LEVELS: readonly Isolation[] = ["read-committed", "snapshot", "serializable"];

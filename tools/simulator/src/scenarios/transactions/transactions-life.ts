@@ -1,5 +1,5 @@
 import { type Environment, type Random, isKvsError, sleep } from "@kvs/env";
-import { type Participant, TwoPhaseCommit, simpleCommitLog } from "@kvs/txn";
+import { type Participant, TwoPhaseCommit, simpleCommitLog } from "@kvs/txn/internal";
 import { Client } from "./client.ts";
 import { checkInDoubt, checkLocks, decideAll } from "./in-doubt.ts";
 import { LiveStore } from "./live-store.ts";

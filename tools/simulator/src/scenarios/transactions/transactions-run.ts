@@ -7,7 +7,7 @@ import {
   Simulation,
   drawFaultPlan,
   startNemesis,
-} from "@kvs/sim";
+} from "@kvs/sim/internal";
 import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { eventsOf, judge } from "./judge.ts";
 import { RunNotes } from "./run-notes.ts";

@@ -1,4 +1,4 @@
-import { type TimestampedCommit, type TimestampedRead, replayTimestamps } from "@kvs/sim";
+import { type TimestampedCommit, type TimestampedRead, replayTimestamps } from "@kvs/sim/internal";
 
 /** Keys that a transaction wrote, as of whose moment, and when. */
 interface KeptKeys {

@@ -6,7 +6,7 @@ import {
   type RoleNode,
   Server,
   SiteNode,
-} from "@kvs/server";
+} from "@kvs/server/internal";
 
 /** The name of the read replica or standby node, and of its host. */
 export const FOLLOWER = "f1";

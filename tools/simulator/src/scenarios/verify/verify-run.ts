@@ -10,10 +10,17 @@
  * A probe `verify.EVENT.TASK` counts the events that came while a step with that task was open.
  */
 import { type ConnectedDatabase } from "@kvs/client";
-import { newestFormat } from "@kvs/codec";
-import { type Environment, type Random, createRandom, pick, shuffle, within } from "@kvs/env";
+import { newestFormat } from "@kvs/codec/internal";
+import {
+  type Environment,
+  type Random,
+  createRandom,
+  pick,
+  shuffle,
+  within,
+} from "@kvs/env/internal";
 import { type ReplicatedNode, type ReplicatedNodeOptions } from "@kvs/server";
-import { BatchReader, MUTATION_DELETE, type Store } from "@kvs/txn";
+import { BatchReader, MUTATION_DELETE, type Store } from "@kvs/txn/internal";
 import { type SeedOptions, type SeedResult } from "../../scenario.ts";
 import { ROLLING_FAULT } from "../cluster/rolling-restart.ts";
 import { untilAnswered } from "../cluster/until-answered.ts";

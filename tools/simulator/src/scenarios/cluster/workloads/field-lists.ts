@@ -1,4 +1,4 @@
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type Transaction } from "@kvs/protocol";
 import { type MicroOperation } from "@kvs/sim";
 import { type ClusterClient } from "../cluster-client.ts";

@@ -1,4 +1,4 @@
-import { pick, type Random } from "@kvs/env";
+import { pick, type Random } from "@kvs/env/internal";
 import { type Database, type ReadOptions } from "@kvs/protocol";
 import { type ClusterHistory } from "../cluster-history.ts";
 import { type ClusterNotes } from "../cluster-notes.ts";

@@ -1,4 +1,4 @@
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { type ValueEntry } from "@kvs/protocol";
 import { type ClusterClient } from "../cluster-client.ts";
 import { type Workload } from "../workload.ts";

@@ -1,4 +1,4 @@
-import { isKvsError, pick, sleep } from "@kvs/env";
+import { isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type IndexFields } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 import { type Workload } from "../../cluster/workload.ts";

@@ -1,4 +1,4 @@
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type Collection, type Database, type RetryOptions } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 

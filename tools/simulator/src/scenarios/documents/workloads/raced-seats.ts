@@ -1,4 +1,4 @@
-import { isKvsError, pick } from "@kvs/env";
+import { isKvsError, pick } from "@kvs/env/internal";
 import { type ClusterClient, hadNoEffect } from "../../cluster/cluster-client.ts";
 import { type Workload } from "../../cluster/workload.ts";
 import { type Documents, collectionOf, drawTransaction } from "./collections.ts";

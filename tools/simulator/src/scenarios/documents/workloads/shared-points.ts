@@ -1,4 +1,4 @@
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { type Database } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 import { type Workload } from "../../cluster/workload.ts";

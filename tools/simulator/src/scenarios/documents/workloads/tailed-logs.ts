@@ -1,4 +1,4 @@
-import { pick, sleep } from "@kvs/env";
+import { pick, sleep } from "@kvs/env/internal";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 import { type Workload } from "../../cluster/workload.ts";
 import { collectionOf, drawSome, drawTransaction } from "./collections.ts";

@@ -2,7 +2,7 @@
  * A search index with a definition as in Atlas Search: a drawn analyzer, and `autocomplete`. The model knows the terms of a
  * few words, which the analyzers treat differently, and scores them as it scores any others.
  */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { drawSome } from "../../documents/workloads/collections.ts";
 import { drawLimit, filterOption } from "../draws.ts";
 import { type Draw, type Feature, type Place, type Setup, isSeries, readKind } from "../feature.ts";

@@ -1,5 +1,5 @@
 /** What every collection has: a number, a string, ordinary indexes on them, all writes, and queries. */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { type FindQuery } from "@kvs/protocol";
 import { changeIndex } from "../change-indexes.ts";
 import { drawCollation, drawKnownId, drawLimit, drawSkip, drawSort, scoped } from "../draws.ts";

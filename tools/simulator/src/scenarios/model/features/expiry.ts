@@ -1,5 +1,5 @@
 /** Documents that an index removes when their date has passed, and old points of a time series. Every other index, feed and live query must notice it. */
-import { pick, sleep } from "@kvs/env";
+import { pick, sleep } from "@kvs/env/internal";
 import { scoped } from "../draws.ts";
 import { type Feature, isSeries } from "../feature.ts";
 import { Draft } from "../state.ts";

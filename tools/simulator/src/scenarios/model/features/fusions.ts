@@ -4,7 +4,7 @@
  * The database rounds scores to 32 bits, so the model cannot tell the order of two that are about equal. It works out the
  * least and the most that each input can give to a document, and the fused score must lie between their sums.
  */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { type SearchResult } from "@kvs/protocol";
 import { filterOption } from "../draws.ts";
 import { type Feature, type Place, readKind } from "../feature.ts";

@@ -2,7 +2,7 @@
  * Filters with gaps test the summaries by which the engine accepts or rejects many values at once:
  * the bounds of a series bucket, the labels in its directory, and the intervals of an index.
  */
-import { pick, sleep } from "@kvs/env";
+import { pick, sleep } from "@kvs/env/internal";
 import type { Feature } from "../feature.ts";
 import { drawGap, pathsOf } from "../filters.ts";
 import type { Turn } from "../turn.ts";

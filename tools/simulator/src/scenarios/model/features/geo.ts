@@ -1,5 +1,5 @@
 /** Geospatial indexes, with locations that crowd at the date line, the poles and the edges of cells. */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick } from "@kvs/env/internal";
 import { EARTH_RADIUS_METERS } from "@kvs/geo";
 import { drawLimit, scoped } from "../draws.ts";
 import {

@@ -1,6 +1,6 @@
 /** Keys and values beside the documents, in the same transactions and the same past. */
-import { type Key, type KeyPart, compareKeys } from "@kvs/codec";
-import { pick } from "@kvs/env";
+import { type Key, type KeyPart, compareKeys } from "@kvs/codec/internal";
+import { pick } from "@kvs/env/internal";
 import { type KeyEntry, type KeyOperation } from "@kvs/protocol";
 import { drawSome } from "../../documents/workloads/collections.ts";
 import {

@@ -1,5 +1,5 @@
 /** The transaction of a lease reads and writes as any other, also through a typed handle, until the lease is released. */
-import { CancelSource, KvsError, isKvsError, pick } from "@kvs/env";
+import { CancelSource, KvsError, isKvsError, pick } from "@kvs/env/internal";
 import { type Database, type Lease, type RetryOptions, type Transaction } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 import type { Feature } from "../feature.ts";

@@ -6,7 +6,7 @@
  * 3. A reader leaves only once it has what a fresh query finds, with ties in the same order. In the audit, readers must
  *    get there after each single write, since the next one could make up for a result that was missed.
  */
-import { CancelSource, isKvsError, pick, sleep } from "@kvs/env";
+import { CancelSource, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type FindQuery, type LiveResult } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 import { drawFields, drawNewIds, endingWithId } from "../draws.ts";

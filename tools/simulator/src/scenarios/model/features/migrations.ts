@@ -4,7 +4,7 @@
  * All subjects of a database share its list of migrations. Each appends one, and names the earlier ones without their `run`.
  * So no migration is resumed here; the scenario `queues` checks that.
  */
-import { CancelSource, isKvsError, pick } from "@kvs/env";
+import { CancelSource, isKvsError, pick } from "@kvs/env/internal";
 import { type MigrationStep, migrate, migrationStatus } from "@kvs/protocol";
 import { type Feature, isSeries } from "../feature.ts";
 import { Draft } from "../state.ts";

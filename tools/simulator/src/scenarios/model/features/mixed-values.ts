@@ -1,6 +1,6 @@
 /** Fields whose types differ between documents, with arrays and objects, and the multikey and sparse indexes on them. */
 import { Double } from "@kvs/codec";
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { type Feature, isSeries } from "../feature.ts";
 import { drawBound } from "../filters.ts";
 import { drawIndexes } from "./documents.ts";

@@ -1,5 +1,5 @@
 /** Pages that follow each other by their tokens give what one query gives. */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { type Feature, isSeries, readKind } from "../feature.ts";
 import type { Fields } from "../values.ts";
 import { QUERY_RESPECTS, type Query, findQueryOf, judgeQuery } from "./documents.ts";

@@ -1,6 +1,6 @@
 /** Every read at an earlier version or date gives what the model had then, or says that the moment is no longer kept. */
-import { isKvsError, pick, shuffle, sleep } from "@kvs/env";
-import { VERSIONS_PER_MS, versionOfMoment } from "@kvs/protocol";
+import { isKvsError, pick, shuffle, sleep } from "@kvs/env/internal";
+import { VERSIONS_PER_MS, versionOfMoment } from "@kvs/protocol/internal";
 import { drawSome } from "../../documents/workloads/collections.ts";
 import type { Feature } from "../feature.ts";
 import { judgeValue } from "../judges.ts";

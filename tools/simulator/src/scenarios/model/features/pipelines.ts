@@ -2,7 +2,7 @@
  * Pipelines whose stages have their own ways to the stored rows: groups, joins, samples and what a plan can take over. The
  * meaning of each operator is left to the oracle.
  */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import {
   drawCollation,
   drawLimit,

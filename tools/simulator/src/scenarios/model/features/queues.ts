@@ -1,5 +1,5 @@
 /** A job is added in a transaction with drawn writes, carries a document, and is finished with further drawn writes. */
-import { isKvsError, within } from "@kvs/env";
+import { isKvsError, within } from "@kvs/env/internal";
 import { type Job } from "@kvs/protocol";
 import type { Feature } from "../feature.ts";
 import { judgeValue } from "../judges.ts";

@@ -8,8 +8,8 @@
  * Each attempt writes the same ids with other contents, and by the same calls. It therefore also
  * reuses the positions in its transaction, and the sequence numbers that the rollback has freed.
  */
-import { pick, shuffle } from "@kvs/env";
-import { type Executor, type Transaction, encodeCreateOptions } from "@kvs/protocol";
+import { pick, shuffle } from "@kvs/env/internal";
+import { type Executor, type Transaction, encodeCreateOptions } from "@kvs/protocol/internal";
 import { drawSome } from "../../documents/workloads/collections.ts";
 import { encodeDefinition } from "../change-indexes.ts";
 import { drawFields, drawKnownId, drawNewIds } from "../draws.ts";

@@ -1,5 +1,5 @@
 /** A search index: matches, scores, sorts, pages, counts, facets, highlights and completions. */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { type Completion, type SearchResult } from "@kvs/protocol";
 import { drawLimit, drawSkip, filterOption } from "../draws.ts";
 import { type Draw, type Feature, type View, isCaseless, isSeries, readKind } from "../feature.ts";

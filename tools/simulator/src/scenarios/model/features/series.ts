@@ -1,6 +1,6 @@
 /** The points of a time series: times around the ends of windows, series of every type, and numbers that columns compress. */
 import { Double } from "@kvs/codec";
-import { pick, sleep } from "@kvs/env";
+import { pick, sleep } from "@kvs/env/internal";
 import { WINDOW_SECONDS } from "../collection-kinds.ts";
 import { type Draw, type Feature, isSeries } from "../feature.ts";
 import { drawBound, drawOperand } from "../filters.ts";

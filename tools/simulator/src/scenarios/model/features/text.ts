@@ -1,5 +1,5 @@
 /** A text index, and `$text` beside other conditions, with its scores. */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { drawLimit, drawSort, scoped } from "../draws.ts";
 import { type Draw, type Feature, isSeries, readKind } from "../feature.ts";
 import { drawSomeFilter } from "../filters.ts";

@@ -1,5 +1,5 @@
 /** Transactions of every level and mode: their own writes, savepoints, rollbacks, two-phase commits, snapshots and conflicts. */
-import { isKvsError, pick, sleep } from "@kvs/env";
+import { isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type Transaction } from "@kvs/protocol";
 import { drawTransaction } from "../../documents/workloads/collections.ts";
 import type { Feature } from "../feature.ts";

@@ -1,5 +1,5 @@
 /** A field that few documents have, whose values collide in unique indexes. */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { type Feature, type Index, isSeries } from "../feature.ts";
 import { matches } from "../filters.ts";
 import { type Doc, elementsAt, textOf } from "../values.ts";

@@ -1,5 +1,5 @@
 /** A vector index of any similarity: exact and approximate searches with filters. */
-import { pick } from "@kvs/env";
+import { pick } from "@kvs/env/internal";
 import { type SearchResult } from "@kvs/protocol";
 import { scoped } from "../draws.ts";
 import {

@@ -3,10 +3,10 @@
  * putting the definitions into a pipeline, and the model calls the same function. It judges that pipeline as one of a
  * collection that holds the documents of the view.
  */
-import { isKvsError, pick } from "@kvs/env";
-import type { Scope } from "@kvs/mongodb";
-import { withoutViews } from "@kvs/mongodb/testing";
-import { type Aggregation, encodeCatalogOptions } from "@kvs/protocol";
+import { isKvsError, pick } from "@kvs/env/internal";
+import type { Scope } from "@kvs/mongodb/internal";
+import { withoutViews } from "@kvs/mongodb/testing/internal";
+import { type Aggregation, encodeCatalogOptions } from "@kvs/protocol/internal";
 import { type Documents, collectionOf, drawSome } from "../../documents/workloads/collections.ts";
 import { drawSort, endingWithId, scoped } from "../draws.ts";
 import { CASELESS, type Draw, type Feature } from "../feature.ts";

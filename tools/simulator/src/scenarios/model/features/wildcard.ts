@@ -1,5 +1,5 @@
 /** A wildcard index on fields of mixed types, and queries that insist on it. The planner would mostly prefer another. */
-import { isKvsError, pick } from "@kvs/env";
+import { isKvsError, pick } from "@kvs/env/internal";
 import { type FindQuery } from "@kvs/protocol";
 import { drawLimit } from "../draws.ts";
 import { type Draw, type Feature, isSeries, readKind } from "../feature.ts";

@@ -1,4 +1,4 @@
-import { isKvsError, shuffle } from "@kvs/env";
+import { isKvsError, shuffle } from "@kvs/env/internal";
 import { type Client } from "../client.ts";
 import { type WitnessedTransaction } from "../witnessed-transaction.ts";
 import { type Workload } from "../workload.ts";

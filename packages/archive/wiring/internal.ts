@@ -1,0 +1,4 @@
+/** The public names, and those for the other packages of KVS, which may change in any release. */
+export * from "./index.ts";
+export { HOLD_BYTES_DEFAULT } from "../src/backup-source.ts";
+export { parseDuration, parseSchedule } from "./schedule.ts";
