@@ -26,6 +26,8 @@ export interface ClusterStatus extends SiteState {
   readonly nodeId?: number;
   /** The version of this node's program, such as "0.2.0". Releases before 0.2.0 omit it. */
   readonly serverVersion?: string;
+  /** The release of a member, as in its handshakes. Members of 0.2.0 and earlier omit it. */
+  readonly release?: string;
   /** The current role of this node. */
   readonly role: NodeRole;
   /** The current Raft term of this node. */
@@ -286,6 +288,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     nodeName: z.string(),
     nodeId: z.optional(countSchema),
     serverVersion: z.optional(z.string()),
+    release: z.optional(z.string()),
     role: z.enum(NODE_ROLES),
     term: countSchema,
     leaderName: z.optional(z.string()),

@@ -1,4 +1,4 @@
-import { type Connection, type Environment, isKvsError, sleep } from "@kvs/env";
+import { type Connection, type Environment, RELEASE, isKvsError, sleep } from "@kvs/env/internal";
 import {
   type ClusterStatus,
   type DatabaseProvider,
@@ -279,6 +279,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return {
       ...roster.status(node),
       ...this.#replicas.status(),
+      release: RELEASE,
       timing: this.#deps.monitor.timing,
       ...(record !== undefined && { founding: record }),
       ...(survival !== undefined && { survival }),

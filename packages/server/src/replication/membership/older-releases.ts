@@ -28,13 +28,12 @@ export interface StartingNode {
 }
 
 /**
- * Asks the other members for their releases, and ignores those that do not respond. Call it before
- * anything in the data directory changes.
+ * Asks the other members for their releases. Call it before anything in the data directory changes.
  *
  * A member whose directory already has format 24 does not ask. It has no way back to protect, and
  * one forgotten node must not keep the rest of an upgraded cluster from restarting.
  *
- * @throws {KvsError} `CLUSTER_VERSION` if a member runs a release before 0.2.0.
+ * @throws {KvsError} `CLUSTER_VERSION` if a member runs a release before 0.2.0, or may do so.
  */
 export async function refuseOlderMembers(
   environment: Environment,
@@ -46,6 +45,28 @@ export async function refuseOlderMembers(
       : await askAsMember(environment, node);
   const names = statuses.filter(isOfOlderMember).map(({ nodeName }) => nodeName);
   if (names.length > 0) throw olderReleaseError([...new Set(names)].toSorted());
+  refuseSilentMembers(node.file, statuses);
+}
+
+/**
+ * A member that is down may still run an older release. Nodes of 0.2.0 would accept and elect it
+ * when it returns, so the first node of a rolling upgrade must have seen every member. Without a
+ * running node of 0.2.0, all nodes were stopped for the upgrade, and `PeerReleaseCheck` suffices.
+ */
+function refuseSilentMembers(file: NodeFile, statuses: readonly ClusterStatus[]): void {
+  if (statuses.length === 0 || statuses.some(({ release }) => release !== undefined)) return;
+  const isListed = (id: number): boolean =>
+    statuses.some(({ members }) => members.some((member) => member.id === id));
+  const silent = file.members.filter(
+    ({ id }) =>
+      id !== file.identity?.nodeId && isListed(id) && statuses.every(({ nodeId }) => nodeId !== id),
+  );
+  if (silent.length === 0) return;
+  const nodes = silent.map(({ name }) => name).join(", ");
+  const message =
+    `${nodes} did not respond, but every member must be known to run 0.2.0 before the first one is upgraded; ` +
+    "start or remove the unreachable nodes, and try again";
+  throw protocolError("CLUSTER_VERSION", message, { details: { nodes } });
 }
 
 /** Returns the statuses of the other members of a node that has a data directory. */
