@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { startNode } from "../src/make-data.ts";
 import {
   PREVIOUS_RELEASE,
@@ -90,29 +90,33 @@ for (const release of RELEASES.filter((each) => each !== PREVIOUS_RELEASE)) {
 }
 
 const LAST_OLDER = RELEASES.at(-2)!;
-const missingCommits = (await whyAbsent(LAST_OLDER)) ?? (await whyAbsent(PREVIOUS_RELEASE));
 
-test.skipIf(missingCommits !== undefined)(
-  missingCommits ?? "a rolling upgrade does not begin while a member of an unknown release is down",
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), "kvs-older-"));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    const older = await unpackServer(LAST_OLDER);
-    const previous = await unpackServer(PREVIOUS_RELEASE);
-    await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], older);
-    await nodes.whenWhole();
-    await nodes.stopAll();
-    await nodes.start("n2", previous);
-    const files = digestsOf(nodes.pathOf("n1"));
+describe("with three releases in one cluster", async () => {
+  const missingCommit = (await whyAbsent(LAST_OLDER)) ?? (await whyAbsent(PREVIOUS_RELEASE));
 
-    await expect(nodes.start("n1")).rejects.toThrow(/n3 did not respond.*start or remove/);
+  test.skipIf(missingCommit !== undefined)(
+    missingCommit ??
+      "a rolling upgrade does not begin while a member of an unknown release is down",
+    async () => {
+      const folder = mkdtempSync(join(tmpdir(), "kvs-older-"));
+      onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+      const older = await unpackServer(LAST_OLDER);
+      const previous = await unpackServer(PREVIOUS_RELEASE);
+      await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], older);
+      await nodes.whenWhole();
+      await nodes.stopAll();
+      await nodes.start("n2", previous);
+      const files = digestsOf(nodes.pathOf("n1"));
 
-    expect(digestsOf(nodes.pathOf("n1"))).toEqual(files);
-    await nodes.start("n3", previous);
-    await nodes.start("n1");
-    await nodes.whenWhole();
-  },
-);
+      await expect(nodes.start("n1")).rejects.toThrow(/n3 did not respond.*start or remove/);
+
+      expect(digestsOf(nodes.pathOf("n1"))).toEqual(files);
+      await nodes.start("n3", previous);
+      await nodes.start("n1");
+      await nodes.whenWhole();
+    },
+  );
+});
 
 async function unpackServer(release: Release): Promise<ServerProgram> {
   const released = await ReleasedProgram.unpack(release);
