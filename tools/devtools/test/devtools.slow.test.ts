@@ -37,7 +37,7 @@ test("two copies of the package share a store, errors and values; another versio
   expect(printed).toContain("# pass 5\n# fail 0\n");
 });
 
-test("the compiler knows the codes of errors, and still takes any text", async () => {
+test("the compiler knows the codes of errors, and takes other codes of the type string", async () => {
   // Under this name the repository's own compiler would read it, where the package is not built.
   await cp(project.path("compiler/codes.mts.txt"), project.path("compiler/codes.mts"));
   const options = ["--noEmit", "--strict", "--ignoreConfig", "--module", "nodenext", "--types", ""];
