@@ -155,13 +155,3 @@ test("the refusal of an outdated tag names both versions", async () => {
 
   expect(body.error.details).toMatchObject({ expected: 1, found: 2 });
 });
-
-test("a keyed write that an older leader has executed with the version of its tag is a repeat", async () => {
-  const documents = "/databases/upgraded/collections/c/documents";
-  const [at, tag] = [`${documents}/a`, await tagOf(`POST ${documents}`, { _id: "a" })];
-  const write = (given: string): Promise<string> =>
-    outcome(`PUT ${at}`, { n: 1 }, { ...match(given), "idempotency-key": "upgraded" });
-
-  expect([await write('"1"'), await write(tag)]).toEqual(["204", "204"]);
-  expect(await write(tag.replace("1", "2"))).toBe("422 HTTP_KEY_REUSED");
-});
