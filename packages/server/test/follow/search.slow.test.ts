@@ -25,8 +25,9 @@ async function expectFound(app: Database, consistency: "local" | "linearizable")
   }
 }
 
+// Without buggify, because a packer with tiny limits would pack the two documents at once.
 test("a read replica finds a write before and after the leader has packed it", () =>
-  withReplicas({ names: ["n1"] }, async (world) => {
+  withReplicas({ names: ["n1"], knobs: { buggify: false } }, async (world) => {
     await world.start("r1");
     await world.untilListed({ r1: "n1" });
     const copy = await world.replicated("r1");
