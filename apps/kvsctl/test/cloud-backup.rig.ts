@@ -68,6 +68,7 @@ describe.each(SERVICES)("%s", (name) => {
     const { folder: cwd, shells } = await openShells();
     const [port] = await freePorts(1);
     const backupTo = service.urlOf("backups/followed");
+    const local = ["--consistency", "local"];
     const kvsctl = async (...words: string[]): Promise<string> => {
       const ending = await runKvsctl([...words, "--url", `kvs://127.0.0.1:${port}`], { cwd });
       expect(ending.exitCode, ending.stderr).toBe(0);
@@ -79,10 +80,10 @@ describe.each(SERVICES)("%s", (name) => {
     for (const [key, value] of Object.entries(variables))
       shells.remember(`export ${key}='${value}'`);
     await shells.start(`exec kvs-server --port ${port} --standby-of '${backupTo}'`, `:${port}`);
-    await vi.waitFor(() => kvsctl("get", "early"), { timeout: 120_000 });
+    await vi.waitFor(() => kvsctl("get", "early", ...local), { timeout: 120_000 });
 
     await source.kv.put("late", 2);
-    await vi.waitFor(() => kvsctl("get", "late"), { timeout: 120_000 });
+    await vi.waitFor(() => kvsctl("get", "late", ...local), { timeout: 120_000 });
     await kvsctl("standby", "promote", "--force");
     await kvsctl("put", "own", "3");
 
