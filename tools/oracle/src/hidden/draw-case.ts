@@ -174,7 +174,8 @@ function drawProbe(random: Random): RuledCall {
     { method: "distinct", operand: pick(random, ["team", "_id", "secret"]) },
     {
       method: "aggregate",
-      operand: [{ $group: { _id: "$team", n: { $sum: 1 } } }, { $sort: { _id: 1 } }],
+      // An array would sort by its least element, and tie with that team. A document has no ties.
+      operand: [{ $group: { _id: { team: "$team" }, n: { $sum: 1 } } }, { $sort: { _id: 1 } }],
     },
     { method: "aggregate", operand: [{ $sample: { size: 50 } }, { $count: "n" }] },
   ]);
