@@ -1,15 +1,12 @@
 /** What stands for images: builds of this checkout or the sources of a commit, with the settings of the Dockerfiles. */
-import { execFileSync } from "node:child_process";
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { ReleasedProgram } from "@kvs/released-tool/released-program";
+import { PREVIOUS_RELEASE, ReleasedProgram } from "@kvs/released-tool/released-program";
 import { onTestFinished } from "vitest";
 import { findLibrary } from "../../toolchain/rigs.config.ts";
 import { type Image } from "../src/container.ts";
 import { run } from "../src/run.ts";
 import { ROOT } from "./kubernetes.ts";
-
-const OPERATOR_SETTINGS = "KVS_(ADMIN_CERTIFICATE|JOIN_SECRET_FILE|RESTORE_FROM|ZONE_FILE)";
 
 /** `node:24-slim`. */
 export const NODE_IMAGE: Image = {
@@ -43,11 +40,9 @@ export async function buildOperatorImage(folder: string): Promise<Image> {
   return imageOf("apps/operator/Dockerfile", { "/opt/kvs-operator": folder });
 }
 
-/** The sources of the commit that gave the server the last of the settings which the operator needs. They go when the test ends. */
+/** The sources of the previous release. They go when the test ends. */
 export async function unpackEarlierServerImage(): Promise<Image> {
-  const search = ["log", "-1", "--format=%H", `-G${OPERATOR_SETTINGS}`, "--", "apps/server/src"];
-  const commit = execFileSync("git", search, { cwd: ROOT, encoding: "utf8" }).trim();
-  const program = await ReleasedProgram.unpack({ commit });
+  const program = await ReleasedProgram.unpack(PREVIOUS_RELEASE);
   onTestFinished(() => program.remove());
   // The sources link to their libraries by absolute paths, so both keep their places.
   const libraries = join(ROOT, "node_modules");

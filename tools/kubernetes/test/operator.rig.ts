@@ -109,7 +109,7 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
     await expect(clusterOf("wrong").apply(changes)).rejects.toThrow(field);
   });
 
-  test("upgrades from an earlier commit one node at a time, the leader last", async () => {
+  test("upgrades from the previous release one node at a time, the leader last", async () => {
     kubernetes.addImage("kvs:earlier", await unpackEarlierServerImage());
     const cluster = await clusterOf("upgraded").create({ image: "kvs:earlier" });
     const load = await cluster.startLoad();
