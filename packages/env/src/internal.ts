@@ -13,6 +13,7 @@ export {
   requirePath,
 } from "./arguments.ts";
 export { AssertionFailure, assert, unreachable } from "./assert.ts";
+export { Backoff, backoffDelayMs } from "./backoff.ts";
 export {
   type CallChecks,
   type Check,
