@@ -87,17 +87,17 @@ export const mutants = [
   {
     id: "archive.stream-keeps-failed-batches",
     breaks: "the commit stream gives out a batch that never committed",
-    file: "packages/txn/src/commit/commit-stream.ts",
+    file: "packages/txn/src/apply/commit-stream.ts",
     find: "if (this.#candidate?.timestamp === previousTs)",
     replace: "if (this.#candidate !== undefined)",
-    tests: { "packages/txn/test/commit/commit-stream.slow.test.ts": "a batch that fails half way" },
+    tests: { "packages/txn/test/apply/commit-stream.slow.test.ts": "a batch that fails half way" },
   },
   {
     id: "archive.stream-hides-gaps",
     breaks: "the commit stream goes on behind commits that it has not recorded",
-    file: "packages/txn/src/commit/commit-stream.ts",
+    file: "packages/txn/src/apply/commit-stream.ts",
     find: "const isNext = !this.isOver && previousTs === this.#lastTs;",
     replace: "this.isOver = false;\n    const isNext = previousTs >= this.#lastTs;",
-    tests: { "packages/txn/test/commit/commit-stream.slow.test.ts": "are gaps" },
+    tests: { "packages/txn/test/apply/commit-stream.slow.test.ts": "are gaps" },
   },
 ];

@@ -26,7 +26,7 @@ export const mutants = [
     find: 'writer.begin("rows");',
     replace: 'writer.begin("none");',
     tests: {
-      "packages/txn/test/commit/batch-application.slow.test.ts": "rows that were inserted in bulk",
+      "packages/txn/test/apply/batch-application.slow.test.ts": "rows that were inserted in bulk",
     },
   },
   {

@@ -7,7 +7,7 @@ export const mutants = [
   {
     id: "shortcuts.switch-ignored",
     breaks: "a shortcut that is off is taken all the same",
-    file: "packages/txn/src/commit/batch-application.ts",
+    file: "packages/txn/src/apply/batch-application.ts",
     find: '    if (!shortcuts["bulk-insert"].isOn) return 0;\n',
     replace: "",
     tests: COMPARED,

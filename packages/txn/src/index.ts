@@ -1,6 +1,6 @@
-export { MAIN_TREE, type Mutation } from "./commit/batch-format.ts";
-export { type WriteWatch } from "./transactions/write-watch.ts";
-export { type StampedBatch } from "./commit/batch-run.ts";
+export { MAIN_TREE, type Mutation } from "./base/batch-format.ts";
+export { type WriteWatch } from "./isolation/write-watch.ts";
+export { type StampedBatch } from "./apply/batch-run.ts";
 export { type StoreFinding } from "./maintenance/check.ts";
 export {
   type ChangeStage,
@@ -12,42 +12,42 @@ export {
   type PastWrite,
   type ReplicatedCommitLog,
   type WriteNumber,
-} from "./commit/commit-log.ts";
+} from "./store/commit-log.ts";
 export {
   type CommitStream,
   type CommitStreamOptions,
   type StreamedCommits,
-} from "./commit/commit-stream.ts";
+} from "./apply/commit-stream.ts";
 export { type CompactionReport } from "./maintenance/compactor.ts";
 export { HotCopy, type HotCopyOptions } from "./copies/hot-copy.ts";
 export { type KeyInfo, KeyRing, type KeyRingOptions } from "./keys/key-ring.ts";
 export { type RotatedKeys } from "./keys/key-ring-rotation.ts";
 export { type RecoveryProgress, type RecoveryReport } from "./recovery/recovery.ts";
-export { type ReplicatedWrites } from "./commit/replicated-writes.ts";
+export { type ReplicatedWrites } from "./store/replicated-writes.ts";
 export { type RestoredCopy, restoreCopy } from "./copies/restore-copy.ts";
-export { type Entry, type EntryBatch, RowBytes } from "./entry-batch.ts";
-export { type ScanRange } from "./scan.ts";
-export { type KeyInterval } from "./short-scan.ts";
-export { type KeptHistory } from "./history.ts";
-export { type Snapshot } from "./snapshots.ts";
-export { Store, type StoreStats } from "./store.ts";
+export { type Entry, type EntryBatch, RowBytes } from "./trees/entry-batch.ts";
+export { type ScanRange } from "./trees/scan.ts";
+export { type KeyInterval } from "./trees/short-scan.ts";
+export { type KeptHistory } from "./trees/history.ts";
+export { type Snapshot } from "./trees/snapshots.ts";
+export { Store, type StoreStats } from "./store/store.ts";
 export {
   type CompressionOptions,
   type EncryptionOptions,
   type StoreOptions,
-} from "./store-options.ts";
-export { type ReadOptions, type ScanOptions, type VersionedValue } from "./store-reads.ts";
-export { type TemporaryFile } from "./temporary-file.ts";
-export { type Timestamp } from "./timestamp.ts";
-export { type LockWait, type Requester } from "./transactions/lock-wait.ts";
-export { type LockErrorCode } from "./transactions/lock-error.ts";
-export { type PreparedRow } from "./transactions/prepared-format.ts";
+} from "./store/store-options.ts";
+export { type ReadOptions, type ScanOptions, type VersionedValue } from "./trees/store-reads.ts";
+export { type TemporaryFile } from "./base/temporary-file.ts";
+export { type Timestamp } from "./base/timestamp.ts";
+export { type LockWait, type Requester } from "./isolation/lock-wait.ts";
+export { type LockErrorCode } from "./isolation/lock-error.ts";
+export { type PreparedRow } from "./commit/prepared-format.ts";
 export {
   type InDoubt,
   type PreparedOutcome,
   type PreparedTransactions,
 } from "./transactions/prepared-transactions.ts";
-export { type WriteCall } from "./transactions/autocommit-write.ts";
+export { type WriteCall } from "./commit/autocommit-write.ts";
 export {
   type CatalogDependency,
   type DependentWrite,
@@ -55,21 +55,21 @@ export {
   type Evaluation,
   type SecondaryWrites,
   type TreeKey,
-} from "./transactions/evaluation.ts";
+} from "./commit/evaluation.ts";
 export { type Savepoint, Transaction } from "./transactions/transaction.ts";
 export { type TransactionSource } from "./transactions/transaction-context.ts";
-export { type TransactionErrorCode } from "./transactions/transaction-error.ts";
+export { type TransactionErrorCode } from "./isolation/transaction-error.ts";
 export {
   type Isolation,
   type TransactionMode,
   type TransactionOptions,
-} from "./transactions/transaction-options.ts";
+} from "./isolation/transaction-options.ts";
 export {
   type FilteredRead,
   type PredicateReader,
   type RowFilter,
   type RowTest,
-} from "./transactions/filtered-reads.ts";
+} from "./isolation/filtered-reads.ts";
 export { type TransactionScan } from "./transactions/transaction-scan.ts";
 export {
   type TransactionStats,
@@ -82,8 +82,8 @@ export {
   TwoPhaseCommit,
   type TwoPhaseCommitDependencies,
 } from "./transactions/two-phase-commit.ts";
-export { type LoadResult } from "./tree-loader.ts";
-export { type TxnErrorCode } from "./txn-error.ts";
-export { type ReaderMemory } from "./value-memory.ts";
+export { type LoadResult } from "./apply/tree-loader.ts";
+export { type TxnErrorCode } from "./base/txn-error.ts";
+export { type ReaderMemory } from "./trees/value-memory.ts";
 export type { DraftedWrite } from "./transactions/drafted-write.ts";
 export { PAGE_BYTES, type WalkedPages } from "@kvs/pager";

@@ -13,19 +13,19 @@ export {
   encodeDistinctInTurns,
   onePut,
   takeHeadroom,
-} from "./commit/batch-format.ts";
-export { appendAndWait, simpleCommitLog } from "./commit/commit-log.ts";
-export { KeySorter } from "./commit/key-sorter.ts";
-export { preferredSegmentBytes, smallestSegmentBytes } from "./commit/space-reservation.ts";
+} from "./base/batch-format.ts";
+export { appendAndWait, simpleCommitLog } from "./store/commit-log.ts";
+export { KeySorter } from "./base/key-sorter.ts";
+export { preferredSegmentBytes, smallestSegmentBytes } from "./log/space-reservation.ts";
 export { wholeCopy } from "./copies/hot-copy-format.ts";
 export { writeCopy } from "./copies/hot-copy.ts";
-export { type RowPosition, digestRows } from "./copies/row-digest.ts";
-export { refuseForeignData, refuseServerFolder } from "./foreign-data.ts";
-export { HISTORY_MS_MAX } from "./history.ts";
+export { type RowPosition, digestRows } from "./store/row-digest.ts";
+export { refuseForeignData, refuseServerFolder } from "./base/foreign-data.ts";
+export { HISTORY_MS_MAX } from "./trees/history.ts";
 export { isFullyEncrypted } from "./keys/encrypt-existing.ts";
 export { dataKeysOf, listKeys } from "./keys/key-ring.ts";
 export { IdleLog, RECLAIM_LOOK_MS } from "./maintenance/space-reclaimer.ts";
-export { recordKindName } from "./recovery/engine-record.ts";
+export { recordKindName } from "./log/engine-record.ts";
 export {
   findLogEnd,
   makeDirectory,
@@ -33,9 +33,9 @@ export {
   replaceFile,
   storePaths,
   timelinePath,
-} from "./store-files.ts";
-export { NO_INITIAL_FORMAT, baselineFormat, isOnlyReading } from "./store-format.ts";
-export { HybridClock, timestampFromMs, timestampToMs } from "./timestamp.ts";
-export { UNORDERED } from "./transactions/autocommit-write.ts";
-export { decodePreparedRow } from "./transactions/prepared-format.ts";
-export { isStoreDamage } from "./txn-error.ts";
+} from "./base/store-files.ts";
+export { NO_INITIAL_FORMAT, baselineFormat, isOnlyReading } from "./base/store-format.ts";
+export { HybridClock, timestampFromMs, timestampToMs } from "./base/timestamp.ts";
+export { UNORDERED } from "./commit/autocommit-write.ts";
+export { decodePreparedRow } from "./commit/prepared-format.ts";
+export { isStoreDamage } from "./base/txn-error.ts";

@@ -2,7 +2,7 @@ import { newestFormat } from "@kvs/codec/internal";
 import { noTestHooks } from "@kvs/env/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { openWithTransactions } from "../src/opened-store.ts";
+import { openWithTransactions } from "../src/transactions/opened-store.ts";
 import { copyOf, restored } from "./copy-fixture.ts";
 import { bytes, codeIs, contentOf, newStorage, put, text, withStore } from "./fixture.ts";
 

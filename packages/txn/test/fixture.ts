@@ -3,7 +3,7 @@ import { type Environment, createRandom, isKvsError } from "@kvs/env";
 import { InstantWorld, type InstantWorldOptions, SimStorage } from "@kvs/sim/internal";
 import { expect } from "vitest";
 
-import { writeMutation } from "../src/commit/batch-format.ts";
+import { writeMutation } from "../src/base/batch-format.ts";
 import { MAIN_TREE, type Mutation, Store, type StoreOptions } from "../src/index.ts";
 
 /** Few frames and short segments, so that a small store meets every limit. */

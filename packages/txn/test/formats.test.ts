@@ -3,14 +3,14 @@ import { join } from "node:path";
 import { ByteWriter, encodeUtf8 } from "@kvs/codec/internal";
 import { OP_INSERT, PageOps } from "@kvs/btree/internal";
 import { expect, test } from "vitest";
-import { BatchReader, MAIN_TREE, checkBatch, encodeBatch } from "../src/commit/batch-format.ts";
+import { BatchReader, MAIN_TREE, checkBatch, encodeBatch } from "../src/base/batch-format.ts";
 import {
   MINI_COMMITS,
   MINI_IN_BATCH,
   NO_START,
   UNDO_NONE,
   readMiniHead,
-} from "../src/recovery/engine-record.ts";
+} from "../src/log/engine-record.ts";
 
 async function exampleOf(document: string): Promise<Uint8Array> {
   const path = join(import.meta.dirname, "../../../docs/formats", document);

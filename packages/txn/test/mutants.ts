@@ -3,34 +3,36 @@ export const mutants = [
   {
     id: "txn.horizon-ignores-floor",
     breaks: "writes and the vacuum prune versions within the window",
-    file: "packages/txn/src/store-reads.ts",
+    file: "packages/txn/src/trees/store-reads.ts",
     find: "?? Infinity, this.#history.floor)",
     replace: "?? Infinity, this.#publisher.publishedTs)",
-    tests: { "packages/txn/test/history.slow.test.ts": "every version within the window" },
+    tests: { "packages/txn/test/trees/history.slow.test.ts": "every version within the window" },
   },
   {
     id: "txn.unseen-ignores-floor",
     breaks: "versions within the window go if no snapshot is open on them",
-    file: "packages/txn/src/store-reads.ts",
+    file: "packages/txn/src/trees/store-reads.ts",
     find: "below > this.#history.floor",
     replace: "below > this.#publisher.publishedTs",
-    tests: { "packages/txn/test/history.slow.test.ts": "every version within the window" },
+    tests: { "packages/txn/test/trees/history.slow.test.ts": "every version within the window" },
   },
   {
     id: "txn.floor-of-header-alone",
     breaks: "after a crash, the floor is that of the last checkpoint",
-    file: "packages/txn/src/history.ts",
+    file: "packages/txn/src/trees/history.ts",
     find: "Math.max(stored.base, committedTs - stored.windowMs * TICKS_PER_MS)",
     replace: "stored.base",
-    tests: { "packages/txn/test/history.slow.test.ts": "a longer window does not reach" },
+    tests: { "packages/txn/test/trees/history.slow.test.ts": "a longer window does not reach" },
   },
   {
     id: "txn.floor-of-earlier-process",
     breaks: "the header counts although a later process has pruned",
-    file: "packages/txn/src/history.ts",
+    file: "packages/txn/src/trees/history.ts",
     find: "history?.logEpoch === logEpoch - 1",
     replace: "history!.logEpoch < logEpoch",
-    tests: { "packages/txn/test/history.slow.test.ts": "a program without history that prunes" },
+    tests: {
+      "packages/txn/test/trees/history.slow.test.ts": "a program without history that prunes",
+    },
   },
   {
     id: "txn.floor-rises-under-copy",
@@ -38,7 +40,7 @@ export const mutants = [
     file: "packages/txn/src/maintenance/space-reclaimer.ts",
     find: "if (!holds.isHeld) history.useDurableBase();",
     replace: "history.useDurableBase();",
-    tests: { "packages/txn/test/history.slow.test.ts": "a copy that began before" },
+    tests: { "packages/txn/test/trees/history.slow.test.ts": "a copy that began before" },
   },
   {
     id: "txn.floor-not-durable",
@@ -46,20 +48,20 @@ export const mutants = [
     file: "packages/txn/src/maintenance/space-reclaimer.ts",
     find: "history.isFloorLate) await checkpointer.run();",
     replace: "history.isFloorLate) history.noteDurable(history.toHeader()!);",
-    tests: { "packages/txn/test/history.slow.test.ts": "a crash after an idle store" },
+    tests: { "packages/txn/test/trees/history.slow.test.ts": "a crash after an idle store" },
   },
   {
     id: "txn.stale-candidate",
     breaks: "a reverse scan returns a deleted key",
-    file: "packages/txn/src/scan.ts",
+    file: "packages/txn/src/trees/scan.ts",
     find: "if (this.#isCandidateStale()) this.#beginSeek();",
     replace: "",
-    tests: { "packages/txn/test/history.slow.test.ts": "does not return a deleted key" },
+    tests: { "packages/txn/test/trees/history.slow.test.ts": "does not return a deleted key" },
   },
   {
     id: "txn.ack-before-durable",
     breaks: "a batch is answered once it is applied, durable or not",
-    file: "packages/txn/src/commit/publisher.ts",
+    file: "packages/txn/src/log/publisher.ts",
     find: "this.#settlers.push({ resolve, reject });",
     replace: "this.#settlers.push({ resolve, reject });\n      this.advance(lsn);",
     tests: { "packages/txn/test/reliability.slow.test.ts": "writes that a power cut reorders" },
@@ -68,7 +70,7 @@ export const mutants = [
   {
     id: "txn.publish-early",
     breaks: "readers see a batch that is not durable",
-    file: "packages/txn/src/commit/publisher.ts",
+    file: "packages/txn/src/log/publisher.ts",
     find: "this.#settlers.push({ resolve, reject });",
     replace: "this.#settlers.push({ resolve, reject });\n      this.#publishedTs = timestamp;",
     tests: {
@@ -80,7 +82,7 @@ export const mutants = [
   {
     id: "txn.commit-before-mini",
     breaks: "the commit record goes before the rows",
-    file: "packages/txn/src/commit/batch-application.ts",
+    file: "packages/txn/src/apply/batch-application.ts",
     find: "mini.owner.joinsRows = this.#batch.remaining > 1;",
     replace:
       "mini.owner.joinsRows = this.#batch.remaining > 1;\n    if (this.#batch.remaining > 1) this.#appendCommit();",
@@ -107,14 +109,13 @@ export const mutants = [
     find: "Math.max(publishedTs, publisher.durableTs)",
     replace: "publisher.durableTs",
     tests: {
-      "packages/txn/test/commit/replicated-writes.slow.test.ts":
-        "a checkpoint names the last batch",
+      "packages/txn/test/store/replicated-writes.slow.test.ts": "a checkpoint names the last batch",
     },
   },
   {
     id: "txn.skip-page-images",
     breaks: "the first change of a page after a checkpoint is logged without its image",
-    file: "packages/txn/src/commit/mini-transaction.ts",
+    file: "packages/txn/src/log/mini-transaction.ts",
     find: "return pageLsn(view) <= this.checkpointLsn;",
     replace: "return false;",
     tests: {
@@ -126,7 +127,7 @@ export const mutants = [
   {
     id: "txn.skip-compensation",
     breaks: "what undo does is not said to be undo, so that recovery does it once more",
-    file: "packages/txn/src/commit/mini-transaction.ts",
+    file: "packages/txn/src/log/mini-transaction.ts",
     find: 'undo !== "none" && owner.timestamp !== 0',
     replace: 'undo !== "none" && owner.timestamp !== 0 && !owner.isCompensation',
     tests: {
@@ -138,7 +139,7 @@ export const mutants = [
   {
     id: "txn.skip-undo",
     breaks: "recovery leaves batches that were not decided",
-    file: "packages/txn/src/open-store.ts",
+    file: "packages/txn/src/store/open-store.ts",
     find: "for (const batch of analysis.losers) {",
     replace: "for (const batch of analysis.losers.slice(0, 0)) {",
     tests: {
@@ -218,18 +219,18 @@ export const mutants = [
   {
     id: "txn.answers-overtake",
     breaks: "a batch that found its pages is answered before an earlier one that did not",
-    file: "packages/txn/src/commit/batch-queue.ts",
+    file: "packages/txn/src/apply/batch-queue.ts",
     find: "return Promise.resolve(isPublished).then((published) => published);",
     replace: "return isPublished;",
     tests: {
-      "packages/txn/test/commit/batch-queue.slow.test.ts":
+      "packages/txn/test/apply/batch-queue.slow.test.ts":
         "batches of one turn are answered in their",
     },
   },
   {
     id: "txn.copy-without-hold",
     breaks: "the log is cut while a copy reads it",
-    file: "packages/txn/src/recovery/log-holds.ts",
+    file: "packages/txn/src/log/log-holds.ts",
     find: "this.#retentions.add(retention);",
     replace: "this.#retentions.add(retention);\n    retention.release();",
     tests: {
@@ -252,20 +253,20 @@ export const mutants = [
   {
     id: "txn.free-before-commit",
     breaks: "versions go that a snapshot still sees",
-    file: "packages/txn/src/store-lifecycle.ts",
+    file: "packages/txn/src/store/store-lifecycle.ts",
     find: "horizon: () => reads.horizon",
     replace: "horizon: () => time.last",
-    tests: { "packages/txn/test/snapshots.test.ts": "a snapshot shows the same through" },
+    tests: { "packages/txn/test/trees/snapshots.test.ts": "a snapshot shows the same through" },
     seeds: { storage: 1 },
   },
   {
     id: "txn.reuse-batch-early",
     breaks: "memory is given out again while the batch in it still waits",
-    file: "packages/txn/src/commit/batch-format.ts",
+    file: "packages/txn/src/base/batch-format.ts",
     find: "batch.set(only.value, writer.position);",
     replace: "batch.set(only.value, writer.position);\n    this.giveBack(batch);",
     tests: {
-      "packages/txn/test/commit/batch-memory.test.ts": "long values that are put at the same time",
+      "packages/txn/test/base/batch-memory.test.ts": "long values that are put at the same time",
     },
   },
   {
@@ -301,7 +302,7 @@ export const mutants = [
   {
     id: "txn.time-stands-still",
     breaks: "where the wall clock goes back, time waits until it has caught up",
-    file: "packages/txn/src/timestamp.ts",
+    file: "packages/txn/src/base/timestamp.ts",
     find: "const runningMs = this.#pace.at(monotonicMs);",
     replace: "const runningMs = timestampToMs(this.#last);",
     tests: { "tools/simulator/test/database-lives.test.ts": "a database keeps its promises" },
@@ -310,23 +311,22 @@ export const mutants = [
   {
     id: "txn.run-names-next-batch",
     breaks: "a record of a run commits a batch that is not in it",
-    file: "packages/txn/src/commit/mini-transaction.ts",
+    file: "packages/txn/src/log/mini-transaction.ts",
     find: "record.u64(this.#timestamp);",
     replace: "record.u64(owner.timestamp);",
     tests: {
-      "packages/txn/test/commit/replicated-writes.slow.test.ts":
+      "packages/txn/test/store/replicated-writes.slow.test.ts":
         "a record that a run ends for a split names the last batch in it",
     },
   },
   {
     id: "txn.run-does-not-commit",
     breaks: "recovery takes the records of a run for undecided",
-    file: "packages/txn/src/commit/mini-transaction.ts",
+    file: "packages/txn/src/log/mini-transaction.ts",
     find: "isLast || this.owner.isRun;",
     replace: "isLast;",
     tests: {
-      "packages/txn/test/commit/replicated-writes.slow.test.ts":
-        "wherever the log ends within runs",
+      "packages/txn/test/store/replicated-writes.slow.test.ts": "wherever the log ends within runs",
     },
   },
   {
@@ -335,7 +335,7 @@ export const mutants = [
     file: "packages/pager/src/file-extension.ts",
     find: "await Promise.all([this.#syncing, this.#noting(this.#deps.file.datasync())]);",
     replace: "",
-    tests: { "packages/txn/test/load-writer.slow.test.ts": "is durable at its answer" },
+    tests: { "packages/txn/test/apply/load-writer.slow.test.ts": "is durable at its answer" },
     seeds: { storage: 1 },
   },
   {
@@ -344,7 +344,7 @@ export const mutants = [
     file: "packages/pager/src/file-extension.ts",
     find: "this.#lsn = file.header.checkpointLsn;",
     replace: "this.#lsn = file.header.checkpointLsn + 1;",
-    tests: { "packages/txn/test/load-writer.slow.test.ts": "mends a torn write of it" },
+    tests: { "packages/txn/test/apply/load-writer.slow.test.ts": "mends a torn write of it" },
   },
   {
     id: "txn.load-before-checkpoint",
@@ -352,7 +352,7 @@ export const mutants = [
     file: "packages/txn/src/recovery/checkpoint.ts",
     find: "if (this.#count === 0 || isDue())",
     replace: "if (isDue())",
-    tests: { "packages/txn/test/load-writer.slow.test.ts": "redo lays nothing over a load" },
+    tests: { "packages/txn/test/apply/load-writer.slow.test.ts": "redo lays nothing over a load" },
   },
   {
     id: "txn.copy-misses-load",
@@ -360,7 +360,9 @@ export const mutants = [
     file: "packages/txn/src/copies/hot-copy.ts",
     find: "while (this.#nextPage < pager.pageCount);",
     replace: "while (false);",
-    tests: { "packages/txn/test/load-writer.slow.test.ts": "a copy that has read its last page" },
+    tests: {
+      "packages/txn/test/apply/load-writer.slow.test.ts": "a copy that has read its last page",
+    },
   },
   {
     id: "txn.rotation-misses-load",
@@ -368,6 +370,6 @@ export const mutants = [
     file: "packages/txn/src/keys/key-ring-rotation.ts",
     find: "await queue.drain();",
     replace: "",
-    tests: { "packages/txn/test/load-writer.slow.test.ts": "a rotation keeps the old key" },
+    tests: { "packages/txn/test/apply/load-writer.slow.test.ts": "a rotation keeps the old key" },
   },
 ];

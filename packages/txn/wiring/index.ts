@@ -1,2 +1,2 @@
-export { type OpenStoreOptions, type OpenedStore } from "../src/opened-store.ts";
+export { type OpenStoreOptions, type OpenedStore } from "../src/transactions/opened-store.ts";
 export { openStore } from "./open-store.ts";

@@ -3,7 +3,7 @@ import {
   type OpenStoreOptions,
   type OpenedStore,
   openWithTransactions,
-} from "../src/opened-store.ts";
+} from "../src/transactions/opened-store.ts";
 
 /**
  * Opens the store in a folder, or creates an empty one. The folder stays locked until the store is

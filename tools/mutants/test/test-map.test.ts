@@ -5,7 +5,7 @@ import { planBatches } from "../src/try-drawn.ts";
 
 const SOURCE = "packages/wal/src/wal.ts";
 const OWN = "packages/wal/test/wal.test.ts";
-const OTHER = "packages/txn/test/store.test.ts";
+const OTHER = "packages/txn/test/store/store.test.ts";
 const MAP: TestMap = {
   commit: "HEAD",
   tests: [

@@ -3,7 +3,7 @@ export const mutants = [
   {
     id: "verify.digest-without-values",
     breaks: "a copy with an altered value agrees",
-    file: "packages/txn/src/copies/row-digest.ts",
+    file: "packages/txn/src/store/row-digest.ts",
     find: "this.#write(row.value, row.valueFrom, row.valueTo - row.valueFrom);",
     replace: "",
     seeds: { verify: 5 },

@@ -127,7 +127,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the writes of open transactions",
-    at: ["txn/src/transactions/write-set.ts MemoryBudget"],
+    at: ["txn/src/isolation/write-set.ts MemoryBudget"],
     tests: [`${OF_CLIENT} the open transactions of a tenant`],
   },
   {
@@ -165,8 +165,8 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "waits for locks",
-    at: ["txn/src/transactions/lock-table.ts LOCK_WAITS_MAX MemoryBudget"],
-    tests: ["txn/test/transactions/autocommit-waits.test.ts only its share of the waits"],
+    at: ["txn/src/isolation/lock-table.ts LOCK_WAITS_MAX MemoryBudget"],
+    tests: ["txn/test/commit/autocommit-waits.test.ts only its share of the waits"],
   },
   {
     what: "prepared transactions",
@@ -176,10 +176,10 @@ const SHARED: readonly SharedPool[] = [
   {
     what: "the conflict window, of which the database with the most keys loses its oldest",
     at: [
-      "txn/src/transactions/conflict-window.ts WINDOW_KEYS_MAX",
-      "txn/src/transactions/forgotten-writes.ts GROUPS_MAX",
+      "txn/src/isolation/conflict-window.ts WINDOW_KEYS_MAX",
+      "txn/src/isolation/forgotten-writes.ts GROUPS_MAX",
     ],
-    tests: ["txn/test/transactions/conflict-window.test.ts the database with most"],
+    tests: ["txn/test/isolation/conflict-window.test.ts the database with most"],
   },
   {
     what: "the sessions of writes, of which the account with the most loses one",
@@ -216,8 +216,8 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the memory of long values, in turns",
-    at: ["txn/src/value-memory.ts MemoryBudget"],
-    tests: ["txn/test/value-memory.test.ts different owners take turns"],
+    at: ["txn/src/trees/value-memory.ts MemoryBudget"],
+    tests: ["txn/test/trees/value-memory.test.ts different owners take turns"],
   },
   {
     what: "the memory of the process, which all pools together can exhaust",
@@ -226,8 +226,8 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the memory of updates of long documents, in turns",
-    at: ["txn/src/transactions/rewrite-memory.ts MemoryBudget"],
-    tests: ["txn/test/transactions/rewrite-memory.slow.test.ts different owners take turns"],
+    at: ["txn/src/commit/rewrite-memory.ts MemoryBudget"],
+    tests: ["txn/test/commit/rewrite-memory.slow.test.ts different owners take turns"],
   },
   {
     what: "the decoding of long documents, in turns",
@@ -320,7 +320,7 @@ const NO_POOL: Readonly<Record<Place, string>> = {
   "server/src/login/password-check.ts WAITING_MAX REMEMBERED_MAX":
     "before the login there is no owner",
   "server/src/operations/operation-requests.ts CONNECTIONS_MAX": "of one answer",
-  "txn/src/scan.ts TURN_WAITS_MAX": "of one step of a scan",
+  "txn/src/trees/scan.ts TURN_WAITS_MAX": "of one step of a scan",
 };
 
 const PLACES = [...SHARED.flatMap(({ at }) => at), ...Object.keys(NO_POOL)];
@@ -350,7 +350,7 @@ test("every budget, and every bound on what callers hold, is listed", () => {
 
   const marked = LISTED.filter((each) => found.includes(each));
   expect(found.toSorted()).toEqual(marked.toSorted());
-  expect(found).toContain("txn/src/transactions/write-set.ts MemoryBudget");
+  expect(found).toContain("txn/src/isolation/write-set.ts MemoryBudget");
 });
 
 test("everything that is listed exists", () => {

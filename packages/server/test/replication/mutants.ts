@@ -354,7 +354,7 @@ export const mutants = [
   {
     id: "server.answer-beside-transaction",
     breaks: "a put is answered that an open transaction cannot read yet",
-    file: "packages/txn/src/transactions/blind-writes.ts",
+    file: "packages/txn/src/commit/blind-writes.ts",
     find: "if (!this.#pipeline.mayAnswerEarly) return false;",
     replace: "",
     tests: {
@@ -386,7 +386,7 @@ export const mutants = [
   {
     id: "server.order-closes-other-tries",
     breaks: "a write that looks for another document is closed by a later write of the first one",
-    file: "packages/txn/src/transactions/autocommit-write.ts",
+    file: "packages/txn/src/commit/autocommit-write.ts",
     find: " || this.requester?.triesOtherKeys === true",
     replace: "",
     tests: { "packages/client/test/overtaken-writes.slow.test.ts": "compete for jobs" },
@@ -394,7 +394,7 @@ export const mutants = [
   {
     id: "server.order-victim-unnoted",
     breaks: "the victim of a deadlock is made behind a later write of its key",
-    file: "packages/txn/src/transactions/autocommit-write.ts",
+    file: "packages/txn/src/commit/autocommit-write.ts",
     find: "this.passOver(error);",
     replace: "",
     tests: { "packages/client/test/overtaken-writes.slow.test.ts": "the victim of a deadlock" },

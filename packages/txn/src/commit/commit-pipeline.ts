@@ -53,7 +53,7 @@ import {
   isKvsError,
   yieldTurn,
 } from "@kvs/env/internal";
-import { MAIN_TREE, type Mutation, encodeBatch, encodeBatchInTurns } from "./batch-format.ts";
+import { MAIN_TREE, type Mutation, encodeBatch, encodeBatchInTurns } from "../base/batch-format.ts";
 import {
   type ChangeStage,
   type Commit,
@@ -61,22 +61,22 @@ import {
   type CommitLog,
   NO_KEYS,
   type WriteNumber,
-} from "./commit-log.ts";
+} from "../store/commit-log.ts";
 import { withSpans } from "./commit-spans.ts";
-import type { Timestamp } from "../timestamp.ts";
+import type { Timestamp } from "../base/timestamp.ts";
 import {
   type AutocommitRequest,
   AutocommitWrite,
   InFlightWrites,
   UNORDERED,
-} from "../transactions/autocommit-write.ts";
-import { BlindWrite, BlindWrites } from "../transactions/blind-writes.ts";
+} from "./autocommit-write.ts";
+import { BlindWrite, BlindWrites } from "./blind-writes.ts";
 import {
   type ConflictWindow,
   type FoundConflict,
   type WindowEntry,
   findConflict,
-} from "../transactions/conflict-window.ts";
+} from "../isolation/conflict-window.ts";
 import {
   type CatalogDependency,
   type DependentWrite,
@@ -86,28 +86,28 @@ import {
   isLong,
   outdatedCatalog,
   secondaryLockKey,
-} from "../transactions/evaluation.ts";
-import type { HotKeys } from "../transactions/hot-keys.ts";
+} from "./evaluation.ts";
+import type { HotKeys } from "./hot-keys.ts";
 import {
   SEPARATE_LOCKS_MAX,
   SLICE_KEYS,
   type WrittenKeys,
   lockKeyOf,
   lockKeySetOf,
-} from "../transactions/lock-key.ts";
-import type { LockTable } from "../transactions/lock-table.ts";
-import type { CallSite } from "../transactions/lock-wait.ts";
-import { encodePreparedRow, writeOne } from "../transactions/prepared-format.ts";
+} from "../isolation/lock-key.ts";
+import type { LockTable } from "../isolation/lock-table.ts";
+import type { CallSite } from "../isolation/lock-wait.ts";
+import { encodePreparedRow, writeOne } from "./prepared-format.ts";
 import type { Preparation } from "../transactions/prepared-transactions.ts";
-import type { ProposedRows } from "../transactions/proposed-rows.ts";
-import { type Footprint, guardedBy } from "../transactions/read-set.ts";
-import type { RewriteMemory } from "../transactions/rewrite-memory.ts";
+import type { ProposedRows } from "./proposed-rows.ts";
+import { type Footprint, guardedBy } from "../isolation/read-set.ts";
+import type { RewriteMemory } from "./rewrite-memory.ts";
 import type { Transaction } from "../transactions/transaction.ts";
 import type { CommittingTransaction } from "../transactions/transaction-context.ts";
-import { conflictError, describeLockKey, endedError } from "../transactions/transaction-error.ts";
-import type { QueuePosition, WriteOrder } from "../transactions/write-order.ts";
-import type { WriteMemory } from "../transactions/write-set.ts";
-import { withoutEffect } from "../txn-error.ts";
+import { conflictError, describeLockKey, endedError } from "../isolation/transaction-error.ts";
+import type { QueuePosition, WriteOrder } from "./write-order.ts";
+import type { WriteMemory } from "../isolation/write-set.ts";
+import { withoutEffect } from "../base/txn-error.ts";
 
 /** A longer batch is handed over as it was encoded, and not copied. */
 const LONG_BATCH_BYTES: number = 1 << 20;

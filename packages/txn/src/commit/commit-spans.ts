@@ -1,5 +1,5 @@
 import type { Span } from "@kvs/env";
-import type { Commit } from "./commit-log.ts";
+import type { Commit } from "../store/commit-log.ts";
 
 /**
  * The same commit with the span `kvs.commit`, which lasts from the proposal to the answer. A local log applies a batch

@@ -20,7 +20,7 @@
  */
 import { ByteReader, ByteWriter, crc32 } from "@kvs/codec";
 import { assert, isKvsError } from "@kvs/env/internal";
-import { txnError } from "../txn-error.ts";
+import { txnError } from "../base/txn-error.ts";
 
 export type FrameKind =
   | typeof FRAME_BEGIN

@@ -13,7 +13,7 @@ import {
 import { PAGE_BYTES, type PageId, type Pager, findPageFault } from "@kvs/pager/internal";
 import { type Wal, clearSegmentMark } from "@kvs/wal/internal";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
-import { type LogHolds } from "../recovery/log-holds.ts";
+import { type LogHolds } from "../log/log-holds.ts";
 import {
   FRAME_BEGIN,
   FRAME_END,
@@ -26,9 +26,9 @@ import {
   encodeEnd,
 } from "./hot-copy-format.ts";
 import { type KeyRing } from "../keys/key-ring.ts";
-import { type MutationGuard } from "../commit/mutation-guard.ts";
+import { type MutationGuard } from "../log/mutation-guard.ts";
 import { type PageRewriter } from "../keys/key-ring-rotation.ts";
-import { outdatedCopy } from "../txn-error.ts";
+import { outdatedCopy } from "../base/txn-error.ts";
 
 /** Pages read at once: 1 MiB, half a millisecond to check. Every chunk costs some turns of the event loop. */
 const READ_PAGES = 256;

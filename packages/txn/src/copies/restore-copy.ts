@@ -26,7 +26,7 @@ import {
   decodeEnd,
   readFrames,
 } from "./hot-copy-format.ts";
-import { refuseForeignData } from "../foreign-data.ts";
+import { refuseForeignData } from "../base/foreign-data.ts";
 import { decodeRing } from "../keys/key-ring-format.ts";
 import { keyRingPath } from "../keys/key-ring.ts";
 import {
@@ -35,8 +35,8 @@ import {
   replaceFile,
   storePaths,
   timelinePath,
-} from "../store-files.ts";
-import { type TxnErrorCode, txnError } from "../txn-error.ts";
+} from "../base/store-files.ts";
+import { type TxnErrorCode, txnError } from "../base/txn-error.ts";
 
 /** The result of `restoreCopy`, which describes the copy that was restored. */
 export interface RestoredCopy {

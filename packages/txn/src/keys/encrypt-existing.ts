@@ -14,10 +14,10 @@
  * `log/encrypted`. That file moves and is removed with the log, and 0.2.0 ignores it.
  */
 import { CopyOnWriteDisk, type Environment, assert } from "@kvs/env/internal";
-import { storePaths } from "../store-files.ts";
-import type { StoreDependencies } from "../store-lifecycle.ts";
-import { removeTemporaryFiles } from "../temporary-file.ts";
-import { txnError } from "../txn-error.ts";
+import { storePaths } from "../base/store-files.ts";
+import type { StoreDependencies } from "../store/store-lifecycle.ts";
+import { removeTemporaryFiles } from "../base/temporary-file.ts";
+import { txnError } from "../base/txn-error.ts";
 import type { KeyRotation } from "./key-ring-rotation.ts";
 import { FIRST_KEY_ID, type KeyRing, readRing } from "./key-ring.ts";
 

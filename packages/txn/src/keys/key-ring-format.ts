@@ -30,7 +30,7 @@
  */
 import { ByteReader, ByteWriter, crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { NONCE_BYTES, TAG_BYTES, type WrappedKey, assert, isKvsError } from "@kvs/env/internal";
-import { txnError } from "../txn-error.ts";
+import { txnError } from "../base/txn-error.ts";
 
 /**
  * The state of a data key, which indicates what data may still be encrypted with the key. See

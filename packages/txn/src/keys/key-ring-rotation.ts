@@ -1,14 +1,14 @@
 import { type Environment, Mutex, isKvsError, yieldTurn } from "@kvs/env/internal";
 import { PAGE_BYTES, type PageId, PageView, type Pager, toPageId } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { type BatchQueue } from "../commit/batch-queue.ts";
+import { type BatchQueue } from "../apply/batch-queue.ts";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
-import { type LogHolds } from "../recovery/log-holds.ts";
-import { RECORD_PADDING } from "../recovery/engine-record.ts";
+import { type LogHolds } from "../log/log-holds.ts";
+import { RECORD_PADDING } from "../log/engine-record.ts";
 import { noteFullyEncrypted } from "./encrypt-existing.ts";
 import { FIRST_KEY_ID, type KeyRing } from "./key-ring.ts";
-import { type MiniTransaction, attemptMini } from "../commit/mini-transaction.ts";
-import { type MutationGuard } from "../commit/mutation-guard.ts";
+import { type MiniTransaction, attemptMini } from "../log/mini-transaction.ts";
+import { type MutationGuard } from "../log/mutation-guard.ts";
 
 /** Pages of the file looked at in one go. */
 const LOOK_PAGES = 512;

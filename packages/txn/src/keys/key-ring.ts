@@ -31,8 +31,8 @@ import {
   MASTER_NAME_BYTES_MAX,
   WRAPPED_BYTES_MAX,
 } from "./key-ring-format.ts";
-import { replaceFile, storePaths } from "../store-files.ts";
-import { txnError } from "../txn-error.ts";
+import { replaceFile, storePaths } from "../base/store-files.ts";
+import { txnError } from "../base/txn-error.ts";
 
 /** Keys that are not destroyed; more would mean that rotations never come to their end. */
 const LIVE_KEYS_MAX = 64;

@@ -10,7 +10,7 @@ import {
   hasBit,
   reservedBits,
 } from "@kvs/pager/internal";
-import { type Forest } from "../forest.ts";
+import { type Forest } from "../trees/forest.ts";
 
 /**
  * A problem that `Store.check` found. Its `type` is one of:

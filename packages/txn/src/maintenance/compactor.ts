@@ -14,14 +14,14 @@ import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type Environment, Mutex, isKvsError, scheduleUpkeep, yieldTurn } from "@kvs/env/internal";
 import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager/internal";
 import { type Wal } from "@kvs/wal";
-import { type MiniTransaction, attemptMini, repeatUntilDone } from "../commit/mini-transaction.ts";
-import { type BatchQueue } from "../commit/batch-queue.ts";
-import { ensureUrgentLog } from "../commit/space-reservation.ts";
+import { type MiniTransaction, attemptMini, repeatUntilDone } from "../log/mini-transaction.ts";
+import { type BatchQueue } from "../apply/batch-queue.ts";
+import { ensureUrgentLog } from "../log/space-reservation.ts";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
-import { padLongSegment } from "../commit/log-padding.ts";
-import { type Forest, type TreeHandle, rootLevelOf } from "../forest.ts";
-import { type MutationGuard } from "../commit/mutation-guard.ts";
-import { type Timestamp } from "../timestamp.ts";
+import { padLongSegment } from "../log/log-padding.ts";
+import { type Forest, type TreeHandle, rootLevelOf } from "../trees/forest.ts";
+import { type MutationGuard } from "../log/mutation-guard.ts";
+import { type Timestamp } from "../base/timestamp.ts";
 
 /** Leaves looked at in one turn among the batches. Their log must be well below what a small store keeps for a full disk. */
 const LEAVES_PER_TURN = 4;

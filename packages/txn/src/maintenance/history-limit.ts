@@ -12,8 +12,8 @@
  */
 import { type Environment } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
-import { type History } from "../history.ts";
-import { type Timestamp } from "../timestamp.ts";
+import { type History } from "../trees/history.ts";
+import { type Timestamp } from "../base/timestamp.ts";
 
 /** Rule 4 allows at least so much, and the disk is not watched for a store that is smaller. */
 const DEFAULT_BYTES_MIN: number = 64 << 20;

@@ -22,13 +22,13 @@ import {
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
-import { type LogHolds } from "../recovery/log-holds.ts";
-import { type History } from "../history.ts";
+import { type LogHolds } from "../log/log-holds.ts";
+import { type History } from "../trees/history.ts";
 import { type HistoryLimit } from "./history-limit.ts";
 import { type Compactor } from "./compactor.ts";
 import { type Vacuum } from "./vacuum.ts";
-import { type MutationGuard } from "../commit/mutation-guard.ts";
-import { type Timestamp } from "../timestamp.ts";
+import { type MutationGuard } from "../log/mutation-guard.ts";
+import { type Timestamp } from "../base/timestamp.ts";
 
 /**
  * Internal to KVS.

@@ -9,16 +9,16 @@ import { Descent, NEWEST_VERSION, Probe, type TreeWriter } from "@kvs/btree/inte
 import { compareBytes } from "@kvs/codec";
 import { type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { type MiniRunner, type MiniTransaction, attemptMini } from "../commit/mini-transaction.ts";
-import { BatchReader, MUTATION_DELETE } from "../commit/batch-format.ts";
-import { type BatchQueue } from "../commit/batch-queue.ts";
-import { ensureUrgentLog } from "../commit/space-reservation.ts";
-import { type Forest } from "../forest.ts";
-import { type MutationGuard } from "../commit/mutation-guard.ts";
-import { type History } from "../history.ts";
-import { type Publisher } from "../commit/publisher.ts";
-import { type KeySpan } from "../scan.ts";
-import { type Timestamp } from "../timestamp.ts";
+import { type MiniRunner, type MiniTransaction, attemptMini } from "../log/mini-transaction.ts";
+import { BatchReader, MUTATION_DELETE } from "../base/batch-format.ts";
+import { type BatchQueue } from "../apply/batch-queue.ts";
+import { ensureUrgentLog } from "../log/space-reservation.ts";
+import { type Forest } from "../trees/forest.ts";
+import { type MutationGuard } from "../log/mutation-guard.ts";
+import { type History } from "../trees/history.ts";
+import { type Publisher } from "../log/publisher.ts";
+import { type KeySpan } from "../trees/scan.ts";
+import { type Timestamp } from "../base/timestamp.ts";
 
 /** Places remembered; beyond it the oldest are forgotten. */
 const PLACES_MAX = 8192;

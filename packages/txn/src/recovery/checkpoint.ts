@@ -2,20 +2,20 @@ import { ByteWriter, FIRST_FORMAT } from "@kvs/codec/internal";
 import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import { PAGE_BYTES, type PageFileHeader, type PageId, type Pager, toPageLsn } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { ensureLastLog, preferredSegmentBytes } from "../commit/space-reservation.ts";
+import { ensureLastLog, preferredSegmentBytes } from "../log/space-reservation.ts";
 import {
   RECORD_BEGIN_CHECKPOINT,
   RECORD_END_CHECKPOINT,
   writeBeginCheckpoint,
-} from "./engine-record.ts";
-import { type LogHolds } from "./log-holds.ts";
-import { type Forest } from "../forest.ts";
-import { type History } from "../history.ts";
-import { type MiniTransaction } from "../commit/mini-transaction.ts";
-import { type MutationGuard } from "../commit/mutation-guard.ts";
-import { type Publisher } from "../commit/publisher.ts";
-import { type ResolvedStoreOptions } from "../store-options.ts";
-import { withoutEffect } from "../txn-error.ts";
+} from "../log/engine-record.ts";
+import { type LogHolds } from "../log/log-holds.ts";
+import { type Forest } from "../trees/forest.ts";
+import { type History } from "../trees/history.ts";
+import { type MiniTransaction } from "../log/mini-transaction.ts";
+import { type MutationGuard } from "../log/mutation-guard.ts";
+import { type Publisher } from "../log/publisher.ts";
+import { type ResolvedStoreOptions } from "../store/store-options.ts";
+import { withoutEffect } from "../base/txn-error.ts";
 
 /** Log that a checkpoint writes. */
 const LOG_BYTES = 1024;

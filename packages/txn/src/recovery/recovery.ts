@@ -16,10 +16,10 @@ import {
   RECORD_PADDING,
   readBeginCheckpoint,
   readTimestamp,
-} from "./engine-record.ts";
+} from "../log/engine-record.ts";
 import { Redo } from "./redo.ts";
-import { type Timestamp } from "../timestamp.ts";
-import { txnError } from "../txn-error.ts";
+import { type Timestamp } from "../base/timestamp.ts";
+import { txnError } from "../base/txn-error.ts";
 
 /** What the log told. */
 export interface Analysis {

@@ -12,7 +12,7 @@ import {
   toPageLsn,
 } from "@kvs/pager/internal";
 import { type RecordSpan } from "@kvs/wal";
-import { txnError } from "../txn-error.ts";
+import { txnError } from "../base/txn-error.ts";
 import { NO_ENTRY, RedoIndex } from "./redo-index.ts";
 import { RedoWindow } from "./redo-window.ts";
 

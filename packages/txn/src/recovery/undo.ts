@@ -2,8 +2,8 @@ import { Probe } from "@kvs/btree";
 import { ByteWriter } from "@kvs/codec";
 import { type Environment, isKvsError, sleep, yieldTurn } from "@kvs/env/internal";
 import { type Wal, type WalRecord } from "@kvs/wal";
-import { type MiniRunner, type MiniTransaction, attemptMini } from "../commit/mini-transaction.ts";
-import { ensureLastLog } from "../commit/space-reservation.ts";
+import { type MiniRunner, type MiniTransaction, attemptMini } from "../log/mini-transaction.ts";
+import { ensureLastLog } from "../log/space-reservation.ts";
 import {
   type ActiveBatch,
   type MiniHead,
@@ -12,10 +12,10 @@ import {
   RECORD_END_OF_UNDO,
   UNDO_PAGES,
   readMiniHead,
-} from "./engine-record.ts";
-import { type Forest } from "../forest.ts";
-import { type MutationGuard } from "../commit/mutation-guard.ts";
-import { txnError } from "../txn-error.ts";
+} from "../log/engine-record.ts";
+import { type Forest } from "../trees/forest.ts";
+import { type MutationGuard } from "../log/mutation-guard.ts";
+import { txnError } from "../base/txn-error.ts";
 
 /** Steps after which others get their turn, and the log writes what it has. */
 const SLICE_STEPS = 64;

@@ -13,15 +13,15 @@
  * then waits for the lock of that index entry, and sees that it has changed. The second draft finds the name free.
  */
 import { type Soon, andThen, isKvsError } from "@kvs/env/internal";
-import type { Mutation } from "../commit/batch-format.ts";
+import type { Mutation } from "../base/batch-format.ts";
 import {
   type DependentWrite,
   type Evaluation,
   type Evaluator,
   type LockHolder,
   outdatedCatalog,
-} from "./evaluation.ts";
-import { SLICE_KEYS, keyOfLockKey } from "./lock-key.ts";
+} from "../commit/evaluation.ts";
+import { SLICE_KEYS, keyOfLockKey } from "../isolation/lock-key.ts";
 import type { Transaction } from "./transaction.ts";
 import type { CommittingTransaction, TransactionContext } from "./transaction-context.ts";
 

@@ -7,12 +7,17 @@ import {
   assert,
   isKvsError,
 } from "@kvs/env/internal";
-import { BatchReader, writeMutation } from "../commit/batch-format.ts";
+import { BatchReader, writeMutation } from "../base/batch-format.ts";
 import type { CommitPipeline } from "../commit/commit-pipeline.ts";
-import { type LockOwner, type LockTable } from "./lock-table.ts";
-import { type Timestamp, timestampToMs } from "../timestamp.ts";
-import { type ConflictWindow } from "./conflict-window.ts";
-import { type LockKeyRange, SEPARATE_LOCKS_MAX, type WrittenKeys, isInRange } from "./lock-key.ts";
+import { type LockOwner, type LockTable } from "../isolation/lock-table.ts";
+import { type Timestamp, timestampToMs } from "../base/timestamp.ts";
+import { type ConflictWindow } from "../isolation/conflict-window.ts";
+import {
+  type LockKeyRange,
+  SEPARATE_LOCKS_MAX,
+  type WrittenKeys,
+  isInRange,
+} from "../isolation/lock-key.ts";
 import {
   GLOBAL_ID_BYTES_MAX,
   type PreparedRow,
@@ -21,12 +26,12 @@ import {
   encodePreparedRow,
   lockKeysOfBatch,
   writeOne,
-} from "./prepared-format.ts";
-import { guardedBy } from "./read-set.ts";
+} from "../commit/prepared-format.ts";
+import { guardedBy } from "../isolation/read-set.ts";
 import type { Transaction } from "./transaction.ts";
 import type { TransactionSource } from "./transaction-context.ts";
-import { transactionError } from "./transaction-error.ts";
-import { FREE_BYTES } from "./write-set.ts";
+import { transactionError } from "../isolation/transaction-error.ts";
+import { FREE_BYTES } from "../isolation/write-set.ts";
 
 /** Prepared transactions at most: their locks and writes are held in memory. */
 const PREPARED_MAX = 10_000;

@@ -12,11 +12,11 @@
  * 4. A reservation expires, because its client may stall. It only spares conflicts: validation stays the same.
  */
 import { type Clock, type Timer, assert, sleep } from "@kvs/env/internal";
-import { type ConflictWindow } from "./conflict-window.ts";
-import { type LockKeyRange, isInRange } from "./lock-key.ts";
-import { type GuardedKeys } from "./lock-guards.ts";
-import { type LockTable } from "./lock-table.ts";
-import { type Footprint } from "./read-set.ts";
+import { type ConflictWindow } from "../isolation/conflict-window.ts";
+import { type LockKeyRange, isInRange } from "../isolation/lock-key.ts";
+import { type GuardedKeys } from "../isolation/lock-guards.ts";
+import { type LockTable } from "../isolation/lock-table.ts";
+import { type Footprint } from "../isolation/read-set.ts";
 import { type Transaction } from "./transaction.ts";
 
 const CONFLICTS_BEFORE_RESERVING = 2;

@@ -1,17 +1,17 @@
 import type { ByteSlabs } from "@kvs/codec";
 import type { KvsError, TurnBudget } from "@kvs/env";
 import type { CommitPipeline } from "../commit/commit-pipeline.ts";
-import type { Snapshot } from "../snapshots.ts";
-import type { Store } from "../store.ts";
-import type { Timestamp } from "../timestamp.ts";
-import type { ConflictWindow, FoundConflict } from "./conflict-window.ts";
-import type { CatalogDependency } from "./evaluation.ts";
-import type { FilteredReads } from "./filtered-reads.ts";
-import type { HotKeys } from "./hot-keys.ts";
-import type { LockOwner } from "./lock-table.ts";
-import type { ReadSet } from "./read-set.ts";
+import type { Snapshot } from "../trees/snapshots.ts";
+import type { Store } from "../store/store.ts";
+import type { Timestamp } from "../base/timestamp.ts";
+import type { ConflictWindow, FoundConflict } from "../isolation/conflict-window.ts";
+import type { CatalogDependency } from "../commit/evaluation.ts";
+import type { FilteredReads } from "../isolation/filtered-reads.ts";
+import type { HotKeys } from "../commit/hot-keys.ts";
+import type { LockOwner } from "../isolation/lock-table.ts";
+import type { ReadSet } from "../isolation/read-set.ts";
 import type { Transaction } from "./transaction.ts";
-import type { WriteMemory, WriteSet } from "./write-set.ts";
+import type { WriteMemory, WriteSet } from "../isolation/write-set.ts";
 
 /** The services and limits that a transaction gets from its transaction manager. */
 export interface TransactionContext {

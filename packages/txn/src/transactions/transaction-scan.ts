@@ -1,13 +1,13 @@
-import { type Entry, type EntryBatch, batchOf, isBatchFull } from "../entry-batch.ts";
-import { type ScanRange } from "../scan.ts";
-import { MAIN_TREE } from "../commit/batch-format.ts";
-import { type KeyInterval } from "../short-scan.ts";
-import { type Snapshot } from "../snapshots.ts";
-import { type Timestamp } from "../timestamp.ts";
-import { type FilteredRead } from "./filtered-reads.ts";
-import { type LockKeyRange, lockKeyOf, keyOfLockKey } from "./lock-key.ts";
-import { type OpenRange, type ReadSet } from "./read-set.ts";
-import { type WriteSet } from "./write-set.ts";
+import { type Entry, type EntryBatch, batchOf, isBatchFull } from "../trees/entry-batch.ts";
+import { type ScanRange } from "../trees/scan.ts";
+import { MAIN_TREE } from "../base/batch-format.ts";
+import { type KeyInterval } from "../trees/short-scan.ts";
+import { type Snapshot } from "../trees/snapshots.ts";
+import { type Timestamp } from "../base/timestamp.ts";
+import { type FilteredRead } from "../isolation/filtered-reads.ts";
+import { type LockKeyRange, lockKeyOf, keyOfLockKey } from "../isolation/lock-key.ts";
+import { type OpenRange, type ReadSet } from "../isolation/read-set.ts";
+import { type WriteSet } from "../isolation/write-set.ts";
 
 /** The range and options of a scan in a transaction. */
 export interface TransactionScan extends ScanRange {

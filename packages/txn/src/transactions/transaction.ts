@@ -1,25 +1,25 @@
 import { type KvsError, ManyFields, type Span, isKvsError, requireBytes } from "@kvs/env/internal";
-import { MAIN_TREE, checkSizes } from "../commit/batch-format.ts";
-import { type WriteNumber } from "../commit/commit-log.ts";
-import { type LockOwner } from "./lock-table.ts";
-import { type Requester } from "./lock-wait.ts";
-import { type Entry, type EntryBatch } from "../entry-batch.ts";
-import { type KeyInterval } from "../short-scan.ts";
-import { type Snapshot } from "../snapshots.ts";
-import { type VersionedValue } from "../store-reads.ts";
-import { type Timestamp } from "../timestamp.ts";
-import { type CatalogDependency, outdatedCatalog } from "./evaluation.ts";
+import { MAIN_TREE, checkSizes } from "../base/batch-format.ts";
+import { type WriteNumber } from "../store/commit-log.ts";
+import { type LockOwner } from "../isolation/lock-table.ts";
+import { type Requester } from "../isolation/lock-wait.ts";
+import { type Entry, type EntryBatch } from "../trees/entry-batch.ts";
+import { type KeyInterval } from "../trees/short-scan.ts";
+import { type Snapshot } from "../trees/snapshots.ts";
+import { type VersionedValue } from "../trees/store-reads.ts";
+import { type Timestamp } from "../base/timestamp.ts";
+import { type CatalogDependency, outdatedCatalog } from "../commit/evaluation.ts";
 import {
   type FilteredRead,
   FilteredReads,
   type PredicateReader,
   type RowFilter,
   type RowTest,
-} from "./filtered-reads.ts";
-import { lockKeyOf, lockKeyRangeOf } from "./lock-key.ts";
+} from "../isolation/filtered-reads.ts";
+import { lockKeyOf, lockKeyRangeOf } from "../isolation/lock-key.ts";
 import type { CommittingTransaction, TransactionContext } from "./transaction-context.ts";
-import { type ResolvedTransactionOptions } from "./transaction-options.ts";
-import { type Footprint, ReadSet } from "./read-set.ts";
+import { type ResolvedTransactionOptions } from "../isolation/transaction-options.ts";
+import { type Footprint, ReadSet } from "../isolation/read-set.ts";
 import type { Attempts } from "./retries.ts";
 import {
   endedError,
@@ -28,7 +28,7 @@ import {
   readOnlyError,
   tooLargeError,
   unknownSavepointError,
-} from "./transaction-error.ts";
+} from "../isolation/transaction-error.ts";
 import {
   type ScanSource,
   type TransactionScan,
@@ -36,7 +36,7 @@ import {
   scanTransaction,
   scanTransactionBatches,
 } from "./transaction-scan.ts";
-import { FREE_BYTES, WriteSet } from "./write-set.ts";
+import { FREE_BYTES, WriteSet } from "../isolation/write-set.ts";
 
 type Found = VersionedValue | undefined;
 

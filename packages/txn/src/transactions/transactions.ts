@@ -12,20 +12,20 @@ import {
   shortcutsOf,
   sleep,
 } from "@kvs/env/internal";
-import { MAIN_TREE } from "../commit/batch-format.ts";
-import { type ChangeStage, type CommitLog, type WriteNumber } from "../commit/commit-log.ts";
+import { MAIN_TREE } from "../base/batch-format.ts";
+import { type ChangeStage, type CommitLog, type WriteNumber } from "../store/commit-log.ts";
 import { CommitPipeline } from "../commit/commit-pipeline.ts";
-import { type GuardedKeys } from "./lock-guards.ts";
-import { LockTable } from "./lock-table.ts";
-import { type CallSite, type LockWait, type Requester } from "./lock-wait.ts";
-import { type Entry } from "../entry-batch.ts";
-import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
-import { type Timestamp } from "../timestamp.ts";
-import { type InFlightWrites, UNORDERED, type WriteCall } from "./autocommit-write.ts";
-import { ConflictWindow, type FoundConflict } from "./conflict-window.ts";
-import { DirectWrites } from "./direct-writes.ts";
+import { type GuardedKeys } from "../isolation/lock-guards.ts";
+import { LockTable } from "../isolation/lock-table.ts";
+import { type CallSite, type LockWait, type Requester } from "../isolation/lock-wait.ts";
+import { type Entry } from "../trees/entry-batch.ts";
+import { type ReadOptions, type VersionedValue } from "../trees/store-reads.ts";
+import { type Timestamp } from "../base/timestamp.ts";
+import { type InFlightWrites, UNORDERED, type WriteCall } from "../commit/autocommit-write.ts";
+import { ConflictWindow, type FoundConflict } from "../isolation/conflict-window.ts";
+import { DirectWrites } from "../commit/direct-writes.ts";
 import { DraftedWrite } from "./drafted-write.ts";
-import { type Evaluator, type TreeKey } from "./evaluation.ts";
+import { type Evaluator, type TreeKey } from "../commit/evaluation.ts";
 import {
   isInRange,
   keyOfLockKey,
@@ -34,30 +34,30 @@ import {
   lockKeySetOf,
   spaceOfLockKey,
   treeOfLockKey,
-} from "./lock-key.ts";
-import { type KeySpaces } from "./forgotten-writes.ts";
-import { HotKeys } from "./hot-keys.ts";
+} from "../isolation/lock-key.ts";
+import { type KeySpaces } from "../isolation/forgotten-writes.ts";
+import { HotKeys } from "../commit/hot-keys.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
-import { ProposedRows } from "./proposed-rows.ts";
+import { ProposedRows } from "../commit/proposed-rows.ts";
 import { type Attempts, Retries } from "./retries.ts";
-import { RewriteMemory } from "./rewrite-memory.ts";
+import { RewriteMemory } from "../commit/rewrite-memory.ts";
 import { Transaction } from "./transaction.ts";
 import { type TransactionContext, type TransactionSource } from "./transaction-context.ts";
 import {
   type Isolation,
   type TransactionOptions,
   resolveTransactionOptions,
-} from "./transaction-options.ts";
+} from "../isolation/transaction-options.ts";
 import {
   conflictError,
   describeLockKey,
   endedError,
   tooOldToValidate,
   transactionError,
-} from "./transaction-error.ts";
-import { WriteOrder } from "./write-order.ts";
-import { WriteWatch } from "./write-watch.ts";
-import { FREE_BYTES, WriteMemory } from "./write-set.ts";
+} from "../isolation/transaction-error.ts";
+import { WriteOrder } from "../commit/write-order.ts";
+import { WriteWatch } from "../isolation/write-watch.ts";
+import { FREE_BYTES, WriteMemory } from "../isolation/write-set.ts";
 
 /** Open transactions at most. */
 const OPEN_MAX = 10_000;

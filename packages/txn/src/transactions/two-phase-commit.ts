@@ -12,8 +12,8 @@ import {
   sleep,
   withoutCode,
 } from "@kvs/env/internal";
-import { type CommitLog, appendAndWait } from "../commit/commit-log.ts";
-import { type Mutation, encodeBatch } from "../commit/batch-format.ts";
+import { type CommitLog, appendAndWait } from "../store/commit-log.ts";
+import { type Mutation, encodeBatch } from "../base/batch-format.ts";
 import { type TransactionSource } from "./transaction-context.ts";
 
 /** Pause before a participant that did not answer is told again; it doubles up to the most. */

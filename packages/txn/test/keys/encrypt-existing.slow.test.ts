@@ -4,7 +4,7 @@ import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "
 import { expect, test } from "vitest";
 
 import { KeyRing, type Store, type StoreOptions } from "../../src/index.ts";
-import { storePaths } from "../../src/store-files.ts";
+import { storePaths } from "../../src/base/store-files.ts";
 import { copyOf, restoreInto } from "../copy-fixture.ts";
 import { SMALL, codeIs, contentOf, del, newStorage, put, text, withStore } from "../fixture.ts";
 import { CANARY, SEALED, sing } from "../sealed-fixture.ts";

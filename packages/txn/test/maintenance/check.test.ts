@@ -5,9 +5,9 @@ import { expect, test } from "vitest";
 
 import { checkStore } from "../../src/maintenance/check.ts";
 import { type Store } from "../../src/index.ts";
-import { type Forest } from "../../src/forest.ts";
-import { type OpenedEngine, openEngine } from "../../src/open-store.ts";
-import { resolveStoreOptions } from "../../src/store-options.ts";
+import { type Forest } from "../../src/trees/forest.ts";
+import { type OpenedEngine, openEngine } from "../../src/store/open-store.ts";
+import { resolveStoreOptions } from "../../src/store/store-options.ts";
 import { SMALL, newStorage, put, withStore } from "../fixture.ts";
 
 async function filledStorage(): Promise<SimStorage> {

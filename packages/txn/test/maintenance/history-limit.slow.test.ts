@@ -2,7 +2,7 @@ import { type Clock, type Disk, type Environment, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 
-import { History } from "../../src/history.ts";
+import { History } from "../../src/trees/history.ts";
 import { Store, type StoreOptions } from "../../src/index.ts";
 import { copyOf, restored } from "../copy-fixture.ts";
 import { bytes, del, newStorage, put, text, withStore } from "../fixture.ts";

@@ -3,7 +3,7 @@ import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { type Store } from "../../src/index.ts";
-import { type ValueParts } from "../../src/scan.ts";
+import { type ValueParts } from "../../src/trees/scan.ts";
 import { bytes, contentOf, del, newStorage, put, text, withStore } from "../fixture.ts";
 
 const STORE = { memoryBytes: 64 * 4096, segmentBytes: 256 << 10 };

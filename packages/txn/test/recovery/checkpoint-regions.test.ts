@@ -3,9 +3,9 @@ import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
 import { Checkpointer } from "../../src/recovery/checkpoint.ts";
-import { openEngine } from "../../src/open-store.ts";
-import { Publisher } from "../../src/commit/publisher.ts";
-import { resolveStoreOptions } from "../../src/store-options.ts";
+import { openEngine } from "../../src/store/open-store.ts";
+import { Publisher } from "../../src/log/publisher.ts";
+import { resolveStoreOptions } from "../../src/store/store-options.ts";
 import { SMALL, contentOf, expectSound, newStorage, put, withStore } from "../fixture.ts";
 
 test("a region that begins during a checkpoint may be lost with the log's tail", async () => {

@@ -3,7 +3,7 @@ import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim/internal"
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 
-import { RECORD_COMPENSATION, RECORD_MINI } from "../../src/recovery/engine-record.ts";
+import { RECORD_COMPENSATION, RECORD_MINI } from "../../src/log/engine-record.ts";
 import { type Mutation, type RecoveryProgress, Store } from "../../src/index.ts";
 import {
   SMALL,

@@ -9,7 +9,7 @@ import {
   RECORD_COMMIT,
   RECORD_MINI,
   UNDO_NONE,
-} from "../../src/recovery/engine-record.ts";
+} from "../../src/log/engine-record.ts";
 import { codeIs, contentOf, del, expectSound, newStorage, put, withStore } from "../fixture.ts";
 
 test("a record that changes one page several times is redone whole", async () => {

@@ -3,7 +3,7 @@ import { type Anomaly, checkTransactions, isForbidden } from "@kvs/sim/internal"
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 
-import { type Isolation } from "../../src/transactions/transaction-options.ts";
+import { type Isolation } from "../../src/isolation/transaction-options.ts";
 import { newStorage, withStore } from "../fixture.ts";
 import { makeTransactions, runCrowd } from "./random-history.ts";
 

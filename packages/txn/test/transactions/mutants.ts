@@ -3,28 +3,28 @@ export const mutants = [
   {
     id: "txn.submitted-write-waits",
     breaks: "a submitted write waits for the memory of one that is queued behind it",
-    file: "packages/txn/src/transactions/rewrite-memory.ts",
+    file: "packages/txn/src/commit/rewrite-memory.ts",
     find: " || isSubmitted(write)) return undefined;",
     replace: ") return undefined;",
     tests: {
-      "packages/txn/test/transactions/rewrite-memory.slow.test.ts":
+      "packages/txn/test/commit/rewrite-memory.slow.test.ts":
         "a submitted write that reads its old value",
     },
   },
   {
     id: "txn.write-passes-victim",
     breaks: "the victim of a deadlock overwrites a later write of its key in an embedded store",
-    file: "packages/txn/src/transactions/autocommit-write.ts",
+    file: "packages/txn/src/commit/autocommit-write.ts",
     find: "    if (this.#order?.passesVictim(this) === true) return false;\n",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/autocommit-waits.test.ts": "do not pass the victim",
+      "packages/txn/test/commit/autocommit-waits.test.ts": "do not pass the victim",
     },
   },
   {
     id: "txn.skip-point-validation",
     breaks: "a key that was read may have changed when the transaction commits",
-    file: "packages/txn/src/transactions/read-set.ts",
+    file: "packages/txn/src/isolation/read-set.ts",
     find: "for (const lockKey of this.#points)\n      if (window.isWrittenAfter(lockKey, timestamp)) return lockKey;",
     replace: "",
     tests: {
@@ -37,25 +37,25 @@ export const mutants = [
   {
     id: "txn.filter-skips-old-value",
     breaks: "a row may cease to match a query's filter before its transaction commits",
-    file: "packages/txn/src/transactions/filtered-reads.ts",
+    file: "packages/txn/src/isolation/filtered-reads.ts",
     find: "if (before !== undefined && test.matches(key, before)) return true;",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is judged by the filter",
+      "packages/txn/test/isolation/filtered-reads.slow.test.ts": "is judged by the filter",
     },
   },
   {
     id: "txn.filter-forgets-outdated",
     breaks: "a row that has entered an index range is not watched at a newer snapshot",
-    file: "packages/txn/src/transactions/filtered-reads.ts",
+    file: "packages/txn/src/isolation/filtered-reads.ts",
     find: "query.isOutdated ||=",
     replace: "query.isOutdated =",
-    tests: { "packages/txn/test/transactions/filtered-reads.slow.test.ts": "enters the index" },
+    tests: { "packages/txn/test/isolation/filtered-reads.slow.test.ts": "enters the index" },
   },
   {
     id: "txn.skip-range-validation",
     breaks: "a range that was read may have changed when the transaction commits",
-    file: "packages/txn/src/transactions/read-set.ts",
+    file: "packages/txn/src/isolation/read-set.ts",
     find: "return changeIn(this.#ranges, window, timestamp) ?? changeIn(open, window, timestamp);",
     replace: "return undefined;",
     tests: {
@@ -68,7 +68,7 @@ export const mutants = [
   {
     id: "txn.skip-write-check",
     breaks: "a key that another has written since may be written",
-    file: "packages/txn/src/transactions/conflict-window.ts",
+    file: "packages/txn/src/isolation/conflict-window.ts",
     find: "if (writes !== undefined) {",
     replace: "if (false) {",
     tests: {
@@ -160,21 +160,21 @@ export const mutants = [
   {
     id: "txn.window-keeps-floor",
     breaks: "what is forgotten for want of memory is taken for never written",
-    file: "packages/txn/src/transactions/conflict-window.ts",
+    file: "packages/txn/src/isolation/conflict-window.ts",
     find: "this.#forgotten.add(lockKeys, timestamp);",
     replace: "",
-    tests: { "packages/txn/test/transactions/conflict-window.test.ts": "a full window" },
+    tests: { "packages/txn/test/isolation/conflict-window.test.ts": "a full window" },
     seeds: { transactions: 22 },
     shows: /shows|wrong-value|first-committer|bank|ring|unique/,
   },
   {
     id: "txn.lost-wake-up",
     breaks: "nobody is told that a lock came free",
-    file: "packages/txn/src/transactions/lock-table.ts",
+    file: "packages/txn/src/isolation/lock-table.ts",
     find: "if (next === undefined) {",
     replace: "if (true) {",
     tests: {
-      "packages/txn/test/transactions/lock-table.test.ts": "crowds of transactions all come",
+      "packages/txn/test/isolation/lock-table.test.ts": "crowds of transactions all come",
     },
     seeds: { transactions: 1 },
     shows: /lost wake-up|deadlock/,
@@ -182,22 +182,21 @@ export const mutants = [
   {
     id: "txn.overtake-set",
     breaks: "a later writer gets a key of a large write",
-    file: "packages/txn/src/transactions/lock-table.ts",
+    file: "packages/txn/src/isolation/lock-table.ts",
     find: "noteWait(set, this.#ask({ ...set.request, key }));",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/lock-table.test.ts":
-        "sets and single locks exclude each other",
+      "packages/txn/test/isolation/lock-table.test.ts": "sets and single locks exclude each other",
     },
   },
   {
     id: "txn.ignore-cycles",
     breaks: "deadlocks are not looked for",
-    file: "packages/txn/src/transactions/lock-table.ts",
+    file: "packages/txn/src/isolation/lock-table.ts",
     find: "if (this.#mayBeWaitedFor(wait.owner)) this.#breakCycles(wait);",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/lock-table.test.ts": "crowds of transactions all come",
+      "packages/txn/test/isolation/lock-table.test.ts": "crowds of transactions all come",
     },
     seeds: { transactions: 1 },
     shows: /deadlock/,
@@ -205,14 +204,14 @@ export const mutants = [
   {
     id: "txn.victim-keeps-locks",
     breaks: "the victim of a deadlock keeps its locks",
-    file: "packages/txn/src/transactions/lock-table.ts",
+    file: "packages/txn/src/isolation/lock-table.ts",
     find: "victim.onVictim(error);",
     replace: `const [wait] = this.#waits.get(victim)!;
       this.#endWait(wait!);
       wait!.reject(error);
       if (wait !== undefined) continue;`,
     tests: {
-      "packages/txn/test/transactions/lock-table.test.ts": "crowds of transactions all come",
+      "packages/txn/test/isolation/lock-table.test.ts": "crowds of transactions all come",
     },
     seeds: { transactions: 1 },
     shows: /deadlock/,
@@ -220,10 +219,10 @@ export const mutants = [
   {
     id: "txn.oldest-victim",
     breaks: "the oldest of a deadlock is rolled back, and never comes to its end",
-    file: "packages/txn/src/transactions/lock-table.ts",
+    file: "packages/txn/src/isolation/lock-table.ts",
     find: "(b.age > a.age ? b : a)",
     replace: "(b.age < a.age ? b : a)",
-    tests: { "packages/txn/test/transactions/lock-table.test.ts": "one victim, the youngest" },
+    tests: { "packages/txn/test/isolation/lock-table.test.ts": "one victim, the youngest" },
     seeds: { transactions: 1 },
     shows: /deadlock: of a circle/,
   },
@@ -264,7 +263,7 @@ export const mutants = [
   {
     id: "txn.prepare-forgets-reads",
     breaks: "what a prepared transaction has read may be written",
-    file: "packages/txn/src/transactions/read-set.ts",
+    file: "packages/txn/src/isolation/read-set.ts",
     find: "if (ranges.length === 0) return { points, covers: undefined };",
     replace: "if (ranges.length >= 0) return { points: [], covers: undefined };",
     tests: {
@@ -323,7 +322,7 @@ export const mutants = [
     find: "const locking = write.lockSecondary(lockKey);",
     replace: "const locking = undefined;",
     tests: {
-      "packages/txn/test/transactions/derived-writes.slow.test.ts":
+      "packages/txn/test/commit/derived-writes.slow.test.ts":
         "of writes that find the same secondary key, one gets it",
     },
     seeds: { documents: 1 },
@@ -335,7 +334,7 @@ export const mutants = [
     find: " && encoded.catalog?.isCurrent !== false;",
     replace: ";",
     tests: {
-      "packages/txn/test/transactions/derived-writes.slow.test.ts":
+      "packages/txn/test/commit/derived-writes.slow.test.ts":
         "a write whose catalog changes while it waits for its turn",
     },
   },
@@ -346,18 +345,18 @@ export const mutants = [
     find: "beforeAsking: () => this.#pipeline.lockBlindWrites(),",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts":
+      "packages/txn/test/commit/blind-writes.test.ts":
         "a write that reads a key waits for all its blind writes",
     },
   },
   {
     id: "txn.blind-write-unlocks-early",
     breaks: "the first blind write of a key that ends unlocks it for all",
-    file: "packages/txn/src/transactions/blind-writes.ts",
+    file: "packages/txn/src/commit/blind-writes.ts",
     find: "if (--holder.writeCount === 0) locks",
     replace: "locks",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts":
+      "packages/txn/test/commit/blind-writes.test.ts":
         "a write that reads a key waits for all its blind writes",
     },
   },
@@ -368,7 +367,7 @@ export const mutants = [
     find: "this.#pipeline.lockBlindWrites();\n    const transaction =",
     replace: "const transaction =",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts":
+      "packages/txn/test/commit/blind-writes.test.ts":
         "a transaction that begins while a blind write is under way conflicts with it",
     },
   },
@@ -379,7 +378,7 @@ export const mutants = [
     find: "this.lockBlindWrites(); // invariant 3: they are in the log already",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts":
+      "packages/txn/test/commit/blind-writes.test.ts":
         "a blind write comes before a later proposal in the window",
     },
   },
@@ -390,74 +389,74 @@ export const mutants = [
     find: "if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;",
     replace: "",
     tests: {
-      "packages/txn/test/transactions/blind-writes.test.ts":
+      "packages/txn/test/commit/blind-writes.test.ts":
         "a key that somebody holds takes no blind write",
     },
   },
   {
     id: "txn.part-skips-proposed",
     breaks: "a read by key misses a write that is under way",
-    file: "packages/txn/src/transactions/filtered-reads.ts",
+    file: "packages/txn/src/isolation/filtered-reads.ts",
     find: "if (inBatch ?? entry.timestamp > source.publishedTs) return lockKey;",
     replace: "",
     tests: {
       "tools/simulator/test/cluster-scenario.slow.test.ts": "read fields by projections",
-      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is compared with both",
+      "packages/txn/test/isolation/filtered-reads.slow.test.ts": "is compared with both",
     },
   },
   {
     id: "txn.part-skips-published",
     breaks: "a read by key misses a published write",
-    file: "packages/txn/src/transactions/filtered-reads.ts",
+    file: "packages/txn/src/isolation/filtered-reads.ts",
     find: "if (matters(test, key, before, published)) return lockKey;",
     replace: "",
     tests: {
       "tools/simulator/test/cluster-scenario.slow.test.ts": "read fields by projections",
-      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is compared with the newest",
+      "packages/txn/test/isolation/filtered-reads.slow.test.ts": "is compared with the newest",
     },
   },
   {
     id: "txn.part-skips-prepared",
     breaks: "a read by key misses a prepared write",
-    file: "packages/txn/src/transactions/filtered-reads.ts",
+    file: "packages/txn/src/isolation/filtered-reads.ts",
     find: " || window.isWrittenAfter(lockKey, Infinity)",
     replace: "",
-    tests: { "packages/txn/test/transactions/filtered-reads.slow.test.ts": "by a prepared write" },
+    tests: { "packages/txn/test/isolation/filtered-reads.slow.test.ts": "by a prepared write" },
   },
   {
     id: "txn.part-skips-forgotten",
     breaks: "a read by key misses a write that the window has forgotten",
-    file: "packages/txn/src/transactions/filtered-reads.ts",
+    file: "packages/txn/src/isolation/filtered-reads.ts",
     find: "window.forgotten.covers(lockKey, this.#snapshot()!.timestamp)",
     replace: "false",
     tests: {
-      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is changed by a batch",
+      "packages/txn/test/isolation/filtered-reads.slow.test.ts": "is changed by a batch",
     },
   },
   {
     id: "txn.part-skips-large",
     breaks: "a read by key misses a large batch",
-    file: "packages/txn/src/transactions/conflict-window.ts",
+    file: "packages/txn/src/isolation/conflict-window.ts",
     find: "Math.max(sequence, large.sequence)",
     replace: "sequence",
     tests: {
-      "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is changed by a batch",
+      "packages/txn/test/isolation/filtered-reads.slow.test.ts": "is changed by a batch",
     },
   },
   {
     id: "txn.part-unguarded",
     breaks: "others may write what a prepared transaction has read by key",
-    file: "packages/txn/src/transactions/filtered-reads.ts",
+    file: "packages/txn/src/isolation/filtered-reads.ts",
     find: "for (const { lockKey } of this.#points) reads.addPoint(lockKey);",
     replace: "",
-    tests: { "packages/txn/test/transactions/filtered-reads.slow.test.ts": "is guarded once" },
+    tests: { "packages/txn/test/isolation/filtered-reads.slow.test.ts": "is guarded once" },
   },
   {
     id: "txn.part-holds-up-writers",
     breaks: "the writer of a hot row waits for readers of its other parts",
-    file: "packages/txn/src/transactions/hot-keys.ts",
+    file: "packages/txn/src/commit/hot-keys.ts",
     find: "if (!isChangedBy(writes, part)) continue;",
     replace: "",
-    tests: { "packages/txn/test/transactions/hot-keys.test.ts": "neither holds up" },
+    tests: { "packages/txn/test/commit/hot-keys.test.ts": "neither holds up" },
   },
 ];

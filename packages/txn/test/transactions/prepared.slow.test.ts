@@ -3,9 +3,9 @@ import { type DiskCall, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { type Store } from "../../src/index.ts";
-import { simpleCommitLog } from "../../src/commit/commit-log.ts";
+import { simpleCommitLog } from "../../src/store/commit-log.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
-import { txnError } from "../../src/txn-error.ts";
+import { txnError } from "../../src/base/txn-error.ts";
 import { bytes, codeIs, contentOf, newStorage, put, withStore } from "../fixture.ts";
 
 interface Scene {

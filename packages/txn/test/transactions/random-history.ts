@@ -3,7 +3,7 @@ import { type MicroOperation, type Transaction as JudgedTransaction } from "@kvs
 
 import { type Store } from "../../src/index.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";
-import { type TransactionOptions } from "../../src/transactions/transaction-options.ts";
+import { type TransactionOptions } from "../../src/isolation/transaction-options.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, text } from "../fixture.ts";
 

@@ -1,7 +1,7 @@
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
-import { type ConflictWindow } from "../../src/transactions/conflict-window.ts";
-import { LockTable } from "../../src/transactions/lock-table.ts";
+import { type ConflictWindow } from "../../src/isolation/conflict-window.ts";
+import { LockTable } from "../../src/isolation/lock-table.ts";
 import { Retries } from "../../src/transactions/retries.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";
 

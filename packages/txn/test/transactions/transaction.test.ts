@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { type Store } from "../../src/index.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";
-import { type TransactionOptions } from "../../src/transactions/transaction-options.ts";
+import { type TransactionOptions } from "../../src/isolation/transaction-options.ts";
 import { type Transactions } from "../../src/transactions/transactions.ts";
 import { bytes, codeIs, contentOf, newStorage, put, text, withStore } from "../fixture.ts";
 import { makeTransactions } from "./random-history.ts";

@@ -3,7 +3,7 @@ import { InstantWorld, type InstantWorldOptions, type SimStorage } from "@kvs/si
 import { expect, test } from "vitest";
 
 import { Store } from "../../src/index.ts";
-import { simpleCommitLog } from "../../src/commit/commit-log.ts";
+import { simpleCommitLog } from "../../src/store/commit-log.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { type Participant, TwoPhaseCommit } from "../../src/transactions/two-phase-commit.ts";
 import { type Transaction } from "../../src/transactions/transaction.ts";

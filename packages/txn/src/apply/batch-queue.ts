@@ -1,0 +1,425 @@
+import { Descent, Probe } from "@kvs/btree";
+import { type Clock, TurnBudget, assert, isKvsError, sleep, yieldTurn } from "@kvs/env/internal";
+import { PageMiss, type Pager } from "@kvs/pager/internal";
+import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal/internal";
+import { type ApplicationState, type BatchApplication } from "./batch-application.ts";
+import { BATCH_BYTES_MAX, BatchReader, MUTATION_DELETE } from "../base/batch-format.ts";
+import { type BatchRun, type StampedBatch, endOfRun } from "./batch-run.ts";
+import { type SpaceReservation, type Demand } from "../log/space-reservation.ts";
+import { type CommitListener } from "../store/commit-log.ts";
+import { type Forest } from "../trees/forest.ts";
+import { type LiveUndo } from "../recovery/undo.ts";
+import { type LogSync } from "../log/log-sync.ts";
+import { type MutationGuard } from "../log/mutation-guard.ts";
+import { type Published, type Publisher } from "../log/publisher.ts";
+import { CountingClock, type Timestamp, type TimestampSource } from "../base/timestamp.ts";
+import { txnError, withoutEffect } from "../base/txn-error.ts";
+
+type ApplyListener = Pick<CommitListener, "onApplied">;
+
+/** Batches that wait for their turn hold so many bytes at most: two of the longest. */
+export const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
+/** What a waiting batch holds besides its bytes. */
+export const WAITING_BATCH_BYTES = 512;
+
+export interface BatchQueueDependencies {
+  readonly clock: Clock;
+  readonly time: TimestampSource;
+  readonly pager: Pager;
+  readonly wal: Wal;
+  readonly guard: MutationGuard;
+  readonly publisher: Publisher;
+  readonly application: BatchApplication;
+  readonly run: BatchRun;
+  readonly space: SpaceReservation;
+  readonly logSync: LogSync;
+  readonly liveUndo: LiveUndo;
+  readonly prefetch: LeafPrefetch;
+  /** How long a batch is to wait before it begins, so that a checkpoint catches up; 0 mostly. */
+  readonly delayMs: () => number;
+}
+
+/**
+ * Applies batches strictly one after the other, in the order of `submit`, and has them made durable
+ * together.
+ *
+ * A batch whose pages are resident is applied within `submit`, without waiting, unless this turn has
+ * lasted long already. One that misses a page holds up those behind it until it is applied; it does
+ * not hold up readers, nor the log. One that fails half way is taken back before the next begins.
+ * Other work that must not meet a half-applied batch takes its turn among them (`exclusive`).
+ */
+export class BatchQueue {
+  readonly #deps: BatchQueueDependencies;
+  readonly #waiting: (() => void)[] = [];
+  readonly #counter = new BatchReader();
+  readonly #budget: TurnBudget;
+  #isBusy = false;
+  #waitingBytes = 0;
+  /** The batch that is being applied. */
+  #batch: Uint8Array | undefined;
+
+  constructor(deps: BatchQueueDependencies) {
+    this.#deps = deps;
+    this.#budget = TurnBudget.of(deps.clock);
+    deps.wal.onDurable((lsn) => deps.publisher.advance(lsn));
+    deps.guard.onPoisoned(() => deps.publisher.fail(deps.guard.error("unknown")));
+  }
+
+  /**
+   * Applies an encoded batch, and answers its timestamp when it is published: in a replicated store within
+   * the call, if nothing has to be waited for.
+   *
+   * @param batch Must stay unchanged until then.
+   * @param timestamp Greater than all before. Default: now.
+   * @param listener Told when the batch is applied.
+   * @throws {KvsError} `TXN_POISONED` (outcome none: refused; unknown: the store failed while the
+   *   batch was under way); `TXN_OVERLOADED`, `DISK_FULL`, `WAL_DISK_FULL` (retryable, outcome
+   *   none, or unknown if it is applied and the log has no room for a long time); errors of reading
+   *   pages (outcome none).
+   */
+  submit(batch: Uint8Array, timestamp?: Timestamp, listener?: ApplyListener): Published {
+    const rows = this.#counter.reset(batch).remaining;
+    this.#counter.release();
+    const mustWait = this.#isBusy || this.#mustWait(batch.length, rows);
+    return mustWait
+      ? this.#submitLater(batch, timestamp, listener)
+      : this.#submitNow(batch, timestamp, listener, false);
+  }
+
+  /** See `ReplicatedWrites.applyRun`. */
+  submitRun(batches: readonly StampedBatch[], from: number): number {
+    const to = endOfRun(batches, from);
+    if (to - from < 2 || this.#isBusy) return from;
+    let bytes = 0;
+    for (let at = from; at < to; at++) bytes += batches[at]!.batch.length;
+    if (this.#mustWait(bytes, to - from, 1)) return from;
+    const end = this.#deps.run.apply(batches, from, to);
+    if (end === from) return from;
+    const { timestamp } = batches[end - 1]!;
+    this.#deps.time.witness(timestamp);
+    void this.#publish(timestamp, undefined);
+    return end;
+  }
+
+  /** What a batch asks for. */
+  demandOf(batch: Uint8Array): Demand {
+    return demandOf(batch, this.#counter);
+  }
+
+  /** Runs `body` while no batch is being applied. */
+  async exclusive<T>(body: () => Promise<T>): Promise<T> {
+    await this.#acquire();
+    try {
+      return await body();
+    } finally {
+      this.#release();
+    }
+  }
+
+  /** Waits until every batch that was submitted is applied. */
+  async drain(): Promise<void> {
+    await this.#acquire();
+    this.#release();
+  }
+
+  /**
+   * Waits until there is space in the log and in the page file for a batch of this size. Call it in a
+   * turn of one's own.
+   *
+   * @throws {KvsError} `TXN_POISONED`; `DISK_FULL`, `WAL_DISK_FULL` (retryable, outcome none).
+   */
+  async reserveSpace(demand: Demand): Promise<void> {
+    const { guard, space, logSync } = this.#deps;
+    guard.requireSound();
+    try {
+      if (logSync.stall !== undefined) throw logSync.stall;
+      await space.reserve(demand);
+    } catch (error) {
+      throw withoutEffect(error);
+    }
+    guard.requireSound();
+  }
+
+  /** Whether a batch of this size cannot be applied at once. */
+  #mustWait(batchBytes: number, rows: number, splits: number = rows): boolean {
+    const { wal, guard, space, logSync, delayMs } = this.#deps;
+    if (guard.isPoisoned || this.#budget.isSpent()) return true;
+    if (wal.bufferedBytes >= BUFFERED_BYTES_MAX || logSync.stall !== undefined) return true;
+    return delayMs() > 0 || !space.isAvailable(batchBytes, rows, splits);
+  }
+
+  readonly #run = (): ApplicationState => this.#deps.application.run();
+
+  /** @param hasTurn Whether it has waited for its turn, and so passes that on. */
+  #submitNow(
+    batch: Uint8Array,
+    given: Timestamp | undefined,
+    listener: ApplyListener | undefined,
+    hasTurn: boolean,
+  ): Published {
+    const { application, pager } = this.#deps;
+    const timestamp = this.#timestamp(given);
+    this.#batch = batch;
+    application.begin(batch, timestamp);
+    try {
+      if (pager.attemptNow(this.#run) === "done") {
+        const isPublished = this.#publish(timestamp, listener);
+        if (!hasTurn) return isPublished;
+        this.#release();
+        // One more promise, as `#finish` has: or it would be answered before earlier batches of its group.
+        return Promise.resolve(isPublished).then((published) => published);
+      }
+    } catch (error) {
+      if (!(error instanceof PageMiss)) {
+        this.#isBusy = true;
+        return this.#fail(error);
+      }
+    }
+    this.#isBusy = true;
+    return this.#finish(timestamp, demandOf(batch, this.#counter), listener);
+  }
+
+  async #submitLater(
+    batch: Uint8Array,
+    given?: Timestamp,
+    listener?: ApplyListener,
+  ): Promise<Timestamp> {
+    const { application, clock, delayMs, prefetch } = this.#deps;
+    const demand = demandOf(batch, this.#counter);
+    if (this.#isBusy) {
+      const held = batch.length + WAITING_BATCH_BYTES;
+      if (this.#waitingBytes + held > WAITING_BYTES_MAX) throw overloaded();
+      this.#waitingBytes += held;
+      prefetch.note(batch);
+      await this.#nextTurn();
+      prefetch.forget(batch);
+      this.#waitingBytes -= held;
+      if (!this.#mustWait(batch.length, demand.rows))
+        return this.#submitNow(batch, given, listener, true);
+    }
+    this.#isBusy = true;
+    try {
+      await this.#budget.begin();
+      const delay = delayMs();
+      if (delay > 0) await sleep(clock, delay);
+      await this.reserveSpace(demand);
+    } catch (error) {
+      this.#release();
+      throw error;
+    }
+    const timestamp = this.#timestamp(given);
+    this.#batch = batch;
+    application.begin(batch, timestamp);
+    return this.#finish(timestamp, demand, listener);
+  }
+
+  #timestamp(given: Timestamp | undefined): Timestamp {
+    const { time, publisher } = this.#deps;
+    if (given === undefined) {
+      assert(!(time instanceof CountingClock), "a replicated store takes the batches of its log");
+      return time.next();
+    }
+    // Not `time.last`: a batch that was taken back half way, for the disk was full, comes again with its own.
+    assert(given > publisher.publishedTs, "timestamps of a replicated log only grow");
+    time.witness(given);
+    return given;
+  }
+
+  /** Applies the rest of the batch under way, and lets the next one in. */
+  async #finish(
+    timestamp: Timestamp,
+    demand: Demand,
+    listener: ApplyListener | undefined,
+  ): Promise<Timestamp> {
+    let applied: { readonly isPublished: Published };
+    try {
+      applied = await this.#applyRest(timestamp, demand, listener);
+    } catch (error) {
+      return this.#fail(error);
+    }
+    this.#release();
+    return applied.isPublished;
+  }
+
+  /** The promise is wrapped, for the next batch may begin before it is settled. */
+  async #applyRest(
+    timestamp: Timestamp,
+    demand: Demand,
+    listener: ApplyListener | undefined,
+  ): Promise<{ readonly isPublished: Published }> {
+    const { application, clock, space, logSync } = this.#deps;
+    for (;;) {
+      // Applied and announced to the publisher in one turn: nothing can fail, nor become durable,
+      // in between.
+      const applied = await this.#attempt(() => {
+        if (application.run() === "slice-over") return undefined;
+        return { isPublished: this.#publish(timestamp, listener) };
+      });
+      if (applied !== undefined) return applied;
+      logSync.requestSlices();
+      await yieldTurn(clock);
+      await space.reserveSlice(demand);
+    }
+  }
+
+  /** A full disk has no long extent any more: the second try takes the short ones that are free. */
+  async #attempt<T>(body: () => T): Promise<T> {
+    const { pager } = this.#deps;
+    try {
+      return await pager.attempt(body);
+    } catch (error) {
+      if (!isKvsError(error, "DISK_FULL")) throw error;
+      return pager.attempt(body);
+    }
+  }
+
+  #publish(timestamp: Timestamp, listener: ApplyListener | undefined): Published {
+    const { publisher, wal } = this.#deps;
+    const isPublished = publisher.add(timestamp, wal.endLsn, this.#batch);
+    this.#batch = undefined;
+    this.#deps.logSync.request();
+    listener?.onApplied();
+    return isPublished;
+  }
+
+  /** Takes back the batch under way, and ends its turn. */
+  async #fail(error: unknown): Promise<never> {
+    const { application, guard, liveUndo } = this.#deps;
+    const outcome = application.hasCommitted ? "unknown" : "none";
+    this.#batch = undefined;
+    try {
+      const left = application.abandon(error);
+      if (left !== undefined) await liveUndo.run(left);
+    } finally {
+      this.#release();
+    }
+    throw guard.isPoisoned ? guard.error(outcome) : withoutEffect(error);
+  }
+
+  async #acquire(): Promise<void> {
+    if (this.#isBusy) await this.#nextTurn();
+    this.#isBusy = true;
+  }
+
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+    });
+  }
+
+  #release(): void {
+    assert(this.#isBusy, "only a turn that was taken ends");
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#isBusy = false;
+    else next(); // the turn passes on directly: nobody overtakes
+  }
+}
+
+export function overloaded(): Error {
+  const message = "too many batches are waiting to be written; retry later";
+  return txnError("TXN_OVERLOADED", message, { retryable: true });
+}
+
+/** What a batch asks for. One that only deletes may use what is kept for making room. */
+function demandOf(batch: Uint8Array, reader: BatchReader): Demand {
+  reader.reset(batch);
+  const rows = reader.remaining;
+  let isUrgent = rows > 0;
+  while (isUrgent && reader.next()) isUrgent = reader.type === MUTATION_DELETE;
+  reader.release();
+  return { batchBytes: batch.length, rows, isUrgent };
+}
+
+/** Leaves on their way at the same time: a few for each thread that reads. */
+const PREFETCHES_MAX = 32;
+/** Rows of one batch that are looked ahead for. */
+const ROWS_MAX = 64;
+/** With fewer frames the leaves would push each other out. */
+const FRAMES_MIN = 1024;
+/** Of the frames: so many batches wait for a way at most. The leaves of more would be evicted before their turn. */
+const WAITING_SHARE = 1 / 8;
+
+export interface LeafPrefetchDependencies {
+  readonly pager: Pager;
+  readonly forest: Forest;
+}
+
+/**
+ * Has the leaves of batches that wait for their turn brought into memory meanwhile. Batches are applied
+ * one after the other, so that each would wait for its pages alone; like this the disk reads for many
+ * at once. It changes nothing but the time it takes.
+ */
+export class LeafPrefetch {
+  readonly #deps: LeafPrefetchDependencies;
+  readonly #reader = new BatchReader();
+  readonly #probe = new Probe();
+  /** Ways that were gone, for the next ones: each is kilobytes large. At most `PREFETCHES_MAX`. */
+  readonly #spare: Descent[] = [];
+  /** Batches for which no way was free yet, in the order of their turns. */
+  readonly #waiting: Uint8Array[] = [];
+  #running = 0;
+
+  constructor(deps: LeafPrefetchDependencies) {
+    this.#deps = deps;
+  }
+
+  /** Looks ahead for a batch, now or when earlier leaves have arrived. It must stay unchanged until `forget`. */
+  note(batch: Uint8Array): void {
+    const { frameCount } = this.#deps.pager;
+    if (frameCount < FRAMES_MIN || this.#waiting.length >= frameCount * WAITING_SHARE) return;
+    this.#waiting.push(batch);
+    this.#goOn();
+  }
+
+  /** The batch has its turn. */
+  forget(batch: Uint8Array): void {
+    if (this.#waiting[0] === batch) this.#waiting.shift();
+  }
+
+  #goOn(): void {
+    while (this.#running < PREFETCHES_MAX && this.#waiting.length > 0) {
+      this.#fetchRows(this.#waiting.shift()!);
+    }
+  }
+
+  #fetchRows(batch: Uint8Array): void {
+    const reader = this.#reader.reset(batch);
+    for (let row = 0; row < ROWS_MAX && this.#running < PREFETCHES_MAX && reader.next(); row++) {
+      this.#probe.setRange(batch, reader.keyFrom, reader.keyTo, NEWEST);
+      this.#fetch(reader.tree);
+    }
+    reader.release();
+  }
+
+  #fetch(tree: number): void {
+    const { pager, forest } = this.#deps;
+    if (!forest.has(tree)) return;
+    const { state } = forest.tree(tree);
+    const spare = this.#spare.pop();
+    const descent = spare?.tree === state ? spare : new Descent(state, pager);
+    descent.restart();
+    descent.probe.copyFrom(this.#probe);
+    const loading = this.#load(descent);
+    if (loading === undefined) return void this.#spare.push(descent);
+    this.#running++;
+    const end = (): void => {
+      this.#running--;
+      this.#spare.push(descent);
+      this.#goOn();
+    };
+    loading.then(end, end); // of a failure the batch itself will be told
+  }
+
+  /** Mostly only the leaf is missing. That takes no attempt, whose miss and promises cost as much as the read. */
+  #load(descent: Descent): Promise<unknown> | undefined {
+    const { pager } = this.#deps;
+    try {
+      return pager.preload(descent.findLeaf());
+    } catch {
+      return pager.attempt(() => descent.reach(0)); // meets the same miss, or the same error
+    }
+  }
+}
+
+/** Where a new version of a key goes. */
+const NEWEST: Timestamp = Number.MAX_SAFE_INTEGER;

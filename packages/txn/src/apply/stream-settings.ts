@@ -1,0 +1,70 @@
+/**
+ * Remembers that a store's commit stream has a reader, such as a continuous backup. A script or a
+ * tool that opens the store without that reader then keeps the commits for it.
+ *
+ * The file `commit-stream` holds `holdBytes` as a decimal number. It is not part of a hot copy, so a
+ * restored store keeps no commits for the original's reader.
+ */
+import { decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec/internal";
+import { type Environment, isKvsError, readFile, replaceFile } from "@kvs/env/internal";
+import type { KeyRing } from "../keys/key-ring.ts";
+import type { StoreOptions } from "../store/store-options.ts";
+
+export interface StreamSettings {
+  readonly holdBytes: number;
+  /** False if the store was opened without `commitStream`, and keeps commits for a later open. */
+  readonly hasReader: boolean;
+}
+
+/** Returns how this open keeps commits, or `undefined` if it keeps none. Call it under the store's lock. */
+export async function findStreamSettings(
+  environment: Environment,
+  { path, commitStream, readOnly, isReplicated }: StoreOptions,
+  keys: KeyRing | undefined,
+): Promise<StreamSettings | undefined> {
+  if (commitStream) return { holdBytes: commitStream.holdBytes, hasReader: true };
+  if (readOnly === true || isReplicated === true) return undefined;
+  const holdBytes = await readHoldBytes(environment, path);
+  if (holdBytes === undefined) return undefined;
+  // The log of a store that is being encrypted has plain text, which must not be kept.
+  const hasPlainLog = keys !== undefined && !keys.isAllSealed;
+  if (commitStream !== false && !hasPlainLog) return { holdBytes, hasReader: false };
+  await forgetStream(environment, path);
+  return undefined;
+}
+
+/** Durably records that the stream has a reader. */
+export async function rememberStream(
+  environment: Environment,
+  path: string,
+  holdBytes: number,
+): Promise<void> {
+  if ((await readHoldBytes(environment, path)) === holdBytes) return;
+  try {
+    await replaceFile(environment, path, filePath(path), encodeUtf8(`${holdBytes}\n`));
+  } catch (error) {
+    // The store must open on a full disk, which has no room to keep commits anyway.
+    if (!isKvsError(error, "DISK_FULL")) throw error;
+  }
+}
+
+/** Removes the record. If that fails or is not durable, the next open only keeps more log than it needs. */
+export async function forgetStream({ disk }: Environment, path: string): Promise<void> {
+  try {
+    await disk.unlink(filePath(path));
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+  }
+}
+
+/** A damaged file leaves only the free disk space as the limit. */
+async function readHoldBytes({ disk }: Environment, path: string): Promise<number | undefined> {
+  const bytes = await readFile(disk, filePath(path));
+  if (bytes === undefined) return undefined;
+  const holdBytes = isUtf8(bytes) ? Number(decodeUtf8(bytes)) : NaN;
+  return holdBytes >= 0 ? holdBytes : Infinity;
+}
+
+function filePath(path: string): string {
+  return `${path}/commit-stream`;
+}

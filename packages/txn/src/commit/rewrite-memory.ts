@@ -1,0 +1,92 @@
+import { type Clock, MemoryBudget } from "@kvs/env";
+import { MAIN_TREE } from "../base/batch-format.ts";
+import { LONG_BYTES, type ReaderMemory, ValueMemory } from "../trees/value-memory.ts";
+import { lockKeyOf } from "../isolation/lock-key.ts";
+import { type LockTable } from "../isolation/lock-table.ts";
+import { AutocommitWrite } from "./autocommit-write.ts";
+
+/** Of the memory of all requests. */
+const SHARE = 1 / 2;
+
+/** The long value that a write has memory for. */
+interface Held {
+  readonly lockKey: string;
+  readonly valueBytes: number;
+}
+
+/**
+ * Memory for autocommit writes that read a long value. A request of some bytes changes a document of 15 MB, and holds
+ * four copies of it until the write is decided.
+ *
+ * 1. A write takes the memory before it reads the value, and keeps it until it ends.
+ * 2. It holds locks, so it does not wait for the memory of requests, which may wait for these. It waits for
+ *    other such writes, in turns by owner. While none of these is submitted, they may wait for it: then it goes on as
+ *    `ValueMemory` says.
+ * 3. It holds memory for one value, and none while it waits: for one of more than twice the length it gives that
+ *    back first. Its other long values count as those of any reader under locks.
+ * 4. A write that is submitted never waits. Later ones may hold the memory, and be queued behind it in the commit pipeline.
+ */
+export class RewriteMemory {
+  readonly #locks: LockTable;
+  readonly #share: ValueMemory;
+  readonly #all: ValueMemory;
+  readonly #held = new Map<AutocommitWrite, Held>();
+
+  constructor(memory: MemoryBudget, clock: Clock, locks: LockTable) {
+    this.#locks = locks;
+    const share = new MemoryBudget(Math.ceil(memory.limitBytes * SHARE));
+    this.#share = new ValueMemory(share, clock, () => [...this.#held.keys()].some(isSubmitted));
+    this.#all = new ValueMemory(memory, clock);
+  }
+
+  /** As `ReadOptions.memoryFor`, for the write that has locked this key of the main tree. */
+  memoryFor(key: Uint8Array, valueBytes: number): ReaderMemory | undefined {
+    if (valueBytes <= LONG_BYTES) return undefined;
+    const lockKey = lockKeyOf(MAIN_TREE, key);
+    const write = this.#locks.holderOf(lockKey);
+    if (!(write instanceof AutocommitWrite) || isSubmitted(write)) return undefined;
+    const held = this.#held.get(write);
+    if (held?.lockKey === lockKey) return TAKEN;
+    if (held !== undefined && valueBytes <= 2 * held.valueBytes) return undefined;
+    this.release(write);
+    return {
+      tryTake: () => {
+        const isTaken = this.#share.tryTake(valueBytes);
+        if (isTaken) this.#hold(write, { lockKey, valueBytes });
+        return isTaken;
+      },
+      take: async (_, owner) => {
+        await this.#share.take(valueBytes, owner);
+        this.#hold(write, { lockKey, valueBytes });
+      },
+      give: () => undefined, // rule 1
+    };
+  }
+
+  /** Gives back what a write holds. Call it when the write has ended, however it did. */
+  release(write: AutocommitWrite): void {
+    const held = this.#held.get(write);
+    if (held === undefined) return;
+    this.#held.delete(write);
+    this.#all.give(held.valueBytes); // first, so that requests that wait are not passed by the next write
+    this.#share.give(held.valueBytes);
+  }
+
+  #hold(write: AutocommitWrite, held: Held): void {
+    // While a read waited, its write may have ended, or got memory by another read.
+    if (write.isDecided || this.#held.has(write)) return this.#share.give(held.valueBytes);
+    this.#held.set(write, held);
+    this.#all.charge(held.valueBytes);
+  }
+}
+
+function isSubmitted(write: AutocommitWrite): boolean {
+  return write.batch !== undefined;
+}
+
+/** For a value that is read again, as after a page was missing. */
+const TAKEN: ReaderMemory = {
+  tryTake: () => true,
+  take: () => Promise.resolve(),
+  give: () => undefined,
+};
