@@ -402,7 +402,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /**
-   * Implements `RequestContext.shutdown` for the request that was submitted last. A read times out
+   * Implements `CallerContext.shutdown` for the request that was submitted last. A read times out
    * at once, and so does a write that has no connection to be sent on.
    */
   expireOnShutdown<T>(answer: Promise<T>, shutdown: CancelSignal): Promise<T> {

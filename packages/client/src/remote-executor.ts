@@ -11,7 +11,7 @@ import {
   type LiveRequest,
   REQUEST_FORMATS,
   RequestCode,
-  type RequestContext,
+  type CallerContext,
   type TransactionExecutor,
   requestKind,
   transactionOptionsDocument,
@@ -46,7 +46,7 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   execute<R extends DataRequest>(
     request: R,
-    { consistency, span, at, claims, lease, shutdown }: RequestContext,
+    { consistency, span, at, claims, lease, shutdown }: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;

@@ -6,7 +6,7 @@ import {
   type FrameWriter,
   NUMBER,
   RequestCode,
-  type RequestContext,
+  type CallerContext,
   type RequestKind,
   type TransactionExecutor,
   requestFormat,
@@ -134,7 +134,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   /** Ignores the requested consistency: the transaction determines what a read sees. */
   execute<R extends DataRequest>(
     request: R,
-    { span, afterWrites }: RequestContext,
+    { span, afterWrites }: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (request.type === "commit") return this.#commit(span, afterWrites) as Promise<AnswerTo<R>>;
     const path = pathWithin(afterWrites === undefined ? this : this.#pathAfter(afterWrites), span);

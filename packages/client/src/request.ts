@@ -3,7 +3,7 @@ import {
   type Claims,
   type FrameWriter,
   RequestCode,
-  type RequestContext,
+  type CallerContext,
   type RequestKind,
   type UuidSource,
   requestKind,
@@ -98,7 +98,7 @@ export function pathAs(path: RequestPath, claims: Claims): RequestPath {
 /** The same path, for writes under a lease. The fields form one array, because a request has room for only 12. */
 export function pathFenced(
   path: RequestPath,
-  lease: NonNullable<RequestContext["lease"]>,
+  lease: NonNullable<CallerContext["lease"]>,
 ): RequestPath {
   return {
     ...copyOf(path),

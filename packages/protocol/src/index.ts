@@ -97,20 +97,24 @@ export type { DatabaseStats, TransactionFigures, HistoryStatus } from "./data/da
 export {
   type Batch,
   type Batches,
-  type CursorCharge,
+  type CallerContext,
   type DatabaseExecutor,
   type Executor,
   type ReadConsistency,
-  type ObservedQuery,
-  type MemoryQuota,
-  type OwnedQuota,
-  type StorageQuota,
-  type QueryObserver,
   type RequestContext,
-  type RowWitness,
   type TransactionExecutor,
-  type WitnessedRow,
 } from "./executors/executor.ts";
+export {
+  type CursorCharge,
+  type MemoryQuota,
+  type ObservedQuery,
+  type OwnedQuota,
+  type QueryObserver,
+  type RequestScope,
+  type RowWitness,
+  type StorageQuota,
+  type WitnessedRow,
+} from "./executors/request-scope.ts";
 export {
   type AnswerTo,
   type Answers,

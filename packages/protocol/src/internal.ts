@@ -97,12 +97,8 @@ export {
 export { findingsOfCopy } from "./data/verification.ts";
 export { authorized } from "./executors/authorized.ts";
 export { exactReads } from "./executors/exact-reads.ts";
-export {
-  OpenBatches,
-  type MemoryLimits,
-  type RequestMethods,
-  ownedAnswer,
-} from "./executors/executor.ts";
+export { OpenBatches, type RequestMethods, ownedAnswer } from "./executors/executor.ts";
+export { type MemoryLimits } from "./executors/request-scope.ts";
 export { PassedTransaction } from "./executors/passed-transaction.ts";
 export { TracedExecutor } from "./executors/traced-executor.ts";
 export { notUnderRules, requireUnderRules } from "./executors/under-rules.ts";

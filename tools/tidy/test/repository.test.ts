@@ -7,6 +7,7 @@ import { checkExamples } from "../src/check-examples.ts";
 import { checkExports } from "../src/check-exports.ts";
 import { checkFaults } from "../src/check-faults.ts";
 import { checkFields } from "../src/check-fields.ts";
+import { checkRequestScope } from "../src/check-request-scope.ts";
 import { checkLayers } from "../src/check-layers.ts";
 import { checkManifests } from "../src/check-manifests.ts";
 import { checkMutants } from "../src/check-mutants.ts";
@@ -28,6 +29,7 @@ test.for([
   ["exports", checkExports],
   ["examples", checkExamples],
   ["fields", checkFields],
+  ["request scope", checkRequestScope],
   ["words", checkWords],
   ["documents", checkDocuments],
   ["faults", checkFaults],

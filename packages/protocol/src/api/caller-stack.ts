@@ -10,7 +10,7 @@
  * function returns. So in Bun a call whose answer has to wait does record its stack.
  */
 import { KvsError } from "@kvs/env";
-import type { Executor, RequestContext } from "../executors/executor.ts";
+import type { Executor, CallerContext } from "../executors/executor.ts";
 import type { AnswerTo, DataRequest } from "../requests/requests.ts";
 
 /** Only Bun has this global. The build for browsers defines it as absent, and so drops the code for Bun. */
@@ -54,7 +54,7 @@ export class CallerStackExecutor implements Executor {
 
   execute<R extends DataRequest>(
     request: R,
-    context: RequestContext,
+    context: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     try {
       const answer = this.#inner.execute(request, context);

@@ -1,6 +1,6 @@
 import type { DocumentObject } from "@kvs/codec";
 import type { KvsError } from "@kvs/env";
-import type { RequestContext } from "../executors/executor.ts";
+import type { RequestScope } from "../executors/request-scope.ts";
 import type { Collection } from "./collections/collection.ts";
 import type { Database } from "./database.ts";
 import type { TransactionFigures, HistoryStatus } from "../data/database-stats.ts";
@@ -176,7 +176,7 @@ export interface HostedLockWait {
 
 interface HostedLockParty {
   readonly id: string;
-  readonly requester?: Pick<RequestContext, "kill" | "principal" | "deadlineMs"> | undefined;
+  readonly requester?: Pick<RequestScope, "kill" | "principal" | "deadlineMs"> | undefined;
 }
 
 /** A node's copy of all databases, as far as a gateway may know it without any right. */

@@ -1,6 +1,6 @@
 import type { DocumentObject } from "@kvs/codec";
 import { type Collection, ExecutorCollection } from "./collections/collection.ts";
-import { type Executor, OpenBatches, PLAIN, type RequestContext } from "../executors/executor.ts";
+import { type Executor, OpenBatches, PLAIN, type CallerContext } from "../executors/executor.ts";
 import type { AnswerTo, DataRequest } from "../requests/requests.ts";
 import { Encoded, type RawEntry, type RawRange } from "../data/encoded.ts";
 import type {
@@ -19,10 +19,10 @@ import type { NumberedWrite } from "../data/numbered-write.ts";
  */
 export class RawView<E extends Executor = Executor> implements RawAccess {
   readonly executor: E;
-  readonly #reads: RequestContext;
+  readonly #reads: CallerContext;
 
   /** @param reads The context of reads. */
-  constructor(executor: E, reads: RequestContext = PLAIN) {
+  constructor(executor: E, reads: CallerContext = PLAIN) {
     this.executor = executor;
     this.#reads = reads;
   }
@@ -32,7 +32,7 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
     const { executor } = this;
     const more = { ...this.#reads, write };
     const bound: Executor = {
-      execute: <R extends DataRequest>(request: R, context: RequestContext) =>
+      execute: <R extends DataRequest>(request: R, context: CallerContext) =>
         executor.execute(request, { ...context, ...more }) as AnswerTo<R>,
     };
     return new ExecutorCollection(bound, collection);

@@ -57,7 +57,7 @@ export interface BeginOptions extends TransactionOptions {
   readonly isAhead?: boolean | undefined;
   /** The id that a server has promised for it. It has no form on the wire. */
   readonly id?: string | undefined;
-  /** As `RequestContext.claims`, for all requests of the transaction. */
+  /** As `CallerContext.claims`, for all requests of the transaction. */
   readonly claims?: Claims | undefined;
   /** The most that the transaction may store. It has no form on the wire. */
   readonly writeBytesMax?: number | undefined;

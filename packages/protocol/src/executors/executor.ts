@@ -1,7 +1,5 @@
-import type { PlanDescription } from "../data/explanation.ts";
-import type { CancelSignal, KvsError, Span } from "@kvs/env";
-import type { NumberedWrite, RetryableWrite } from "../data/numbered-write.ts";
-import type { Principal } from "../base/principal.ts";
+import type { CancelSignal, Span } from "@kvs/env";
+import type { NumberedWrite } from "../data/numbered-write.ts";
 import type { ReadOptions } from "../data/read-options.ts";
 import type {
   AnswerTo,
@@ -10,8 +8,9 @@ import type {
   RequestOf,
   RequestType,
 } from "../requests/requests.ts";
-import type { BeginOptions, ShareOwned } from "../data/transaction-options.ts";
+import type { BeginOptions } from "../data/transaction-options.ts";
 import type { Claims } from "../data/document-rules.ts";
+import type { RequestScope } from "./request-scope.ts";
 
 /** A method for each of some requests, by its type. */
 export type RequestMethods<T extends RequestType> = {
@@ -21,205 +20,63 @@ export type RequestMethods<T extends RequestType> = {
   ) => Answers[Type] | Promise<Answers[Type]>;
 };
 
-/** The context of a request. An absent member imposes no requirement. */
-export interface RequestContext {
-  /** The caller. Absent for embedded calls. */
-  readonly principal?: Principal | undefined;
-  /** The request obeys the rules of documents for these claims. An executor that cannot ensure that must refuse it. */
+/**
+ * The context of a request: what its caller asks for, and the scope that the server adds. Both are
+ * members of one flat object, so that a request needs no second allocation.
+ */
+export interface RequestContext extends CallerContext, RequestScope {}
+
+/**
+ * What a caller asks for, apart from the request itself. An absent member imposes no requirement.
+ * The client and the public API name only this half of the context, which tidy checks.
+ */
+export interface CallerContext {
+  /**
+   * The request obeys the document rules for these claims. An executor that cannot ensure that must
+   * refuse the request. Claims only restrict: a caller that sends its own needs ordinary rights. For
+   * a caller that has only `ruled` access, the server adds the claims of its login.
+   */
   readonly claims?: Claims | undefined;
-  /** Exempts a request from the claims of its transaction, because its caller's ordinary rights allow it. It has no form on the wire. */
-  readonly skipsRules?: boolean | undefined;
   /**
    * A write outside a transaction takes effect only while this holder has the lease of this name in
    * the same database. Otherwise it fails with `LEASE_LOST`.
    */
   readonly lease?: { readonly name: string; readonly holder: string } | undefined;
-  /** When the request times out, by `Clock.monotonicMs`. A server then stops a write that has proposed nothing. */
-  readonly deadlineMs?: number | undefined;
-  /** The id of the transaction that a server executes the request in. */
-  readonly transaction?: string | undefined;
   /**
-   * Of a write or a commit in a transaction that `takesAtCommit`. It is executed only if exactly so many writes with this
-   * member have succeeded. Otherwise the transaction is rolled back.
+   * Orders the writes and the commit of a transaction that `takesAtCommit`. The request is executed
+   * only if exactly this many writes with `afterWrites` have succeeded in the transaction.
+   * Otherwise the transaction is rolled back.
    */
   readonly afterWrites?: number | undefined;
   /** How fresh the data of a read must be. */
   readonly consistency?: ReadConsistency | undefined;
-  /** A read sees the commits up to this version, and no others. An executor that cannot do that must refuse the request. */
-  readonly at?: number | undefined;
-  /** A watch skips the commits up to this version before its pipeline sees them, but for a drop of its database. It has no form on the wire. */
-  readonly afterVersion?: number | undefined;
-  /** The number of a write that may be retried, so that it is executed once. */
-  readonly write?: NumberedWrite | undefined;
   /**
-   * The same for a `modify` outside a transaction, or a `commit`, that a gateway asks for. With it a database, too,
-   * answers `commit`: with the version of that transaction, or with 0 if it was not committed and now never will be.
+   * A read sees the commits up to this version, and no others. An executor that cannot read at a
+   * past version must refuse the request.
    */
-  readonly retryable?: RetryableWrite | undefined;
-  /** Of a repeated write that took effect under this version: it is answered as it was then, and not executed. */
-  readonly executedAt?: number | undefined;
-  /** The most memory that a query may take. A sort goes on in a file; what cannot is refused. */
-  readonly memoryBytes?: number | undefined;
-  /** The most that a write with `claims` may store outside a transaction. It has no form on the wire. */
-  readonly writeBytesMax?: number | undefined;
-  /** Charges the commit of a write or a transaction with `claims` to its caller. It has no form on the wire. */
-  readonly chargeCommit?: CommitCharge | undefined;
-  /** The longest time that one run of a live query may take, even if no poll waits for it. It has no form on the wire. */
-  readonly liveRunMsMax?: number | undefined;
-  /** The memory that the query shares with others of its caller. It has no form on the wire. */
-  readonly memoryQuota?: MemoryQuota | undefined;
-  /** What a write in parts or the build of an index asks between its commits. It has no form on the wire. */
-  readonly storageQuota?: StorageQuota | undefined;
-  /** The id of the tenant that pays for the answer, if the store keeps it for a repetition. It has no form on the wire. */
-  readonly answerOwner?: string | undefined;
-  /** Cancels a read whose answer is no longer awaited. */
+  readonly at?: number | undefined;
+  /** The session and sequence number of a write, so that it is executed once if it is retried. */
+  readonly write?: NumberedWrite | undefined;
+  /** Cancels a read whose result is no longer awaited. */
   readonly signal?: CancelSignal | undefined;
   /**
-   * Fires when the caller shuts down, and can do without the answer. A client then lets the request
-   * time out early, so that an unreachable server does not delay `close`. It has no form on the wire.
+   * Fires when the caller shuts down, and can do without the result. The client then lets the
+   * request time out early, so that an unreachable server does not delay `close`.
    */
   readonly shutdown?: CancelSignal | undefined;
-  /**
-   * Set when somebody stops the request. Unlike `signal`, it also ends a write that is not proposed yet, and drops an index
-   * whose build is awaited. The request fails with its reason: a `KvsError` with the outcome `none` that is not retryable.
-   */
-  readonly kill?: CancelSignal | undefined;
-  /** Whether a collection that the request creates gets insertion order. Gateways set it; it has no form on the wire. */
-  readonly insertionOrder?: boolean | undefined;
-  /** Sees the row of a request about one key or one document. It has no form on the wire, so a remote executor never calls it. */
-  readonly witness?: RowWitness | undefined;
-  /**
-   * Is told the version of each commit that a write of documents, collections or indexes makes outside a transaction, also of a
-   * commit that an earlier copy of a `retryable` write has made. It has no form on the wire.
-   */
-  readonly onCommit?: ((version: number) => void) | undefined;
-  /** Is told of the queries that the request runs, for a profiler. It has no form on the wire. */
-  readonly queries?: QueryObserver | undefined;
-  /** Makes the request's scan wait while its owner runs many others. It has no form on the wire. */
-  readonly scans?: ScanAdmission | undefined;
-  /** Called before a write of several commits begins one, so that its deadline does not stop it half way. */
-  readonly onPart?: (() => void) | undefined;
-  /** Called when a read begins that has waited for the cluster, so that its caller can name the owner of the turn again. */
-  readonly onResume?: (() => void) | undefined;
-  /** What a remote caller says about its trace, as `Tracer.sample` takes it. */
+  /** The trace context that a remote caller has sent, in the form that `Tracer.sample` takes. */
   readonly traceparent?: string | undefined;
-  /** The span of the request. Absent unless the request is sampled. */
+  /** The span of the request in this process. Absent unless the request is sampled. */
   readonly span?: Span | undefined;
-  /** Whether the caller decodes the results. If so, the executor passes on documents that it has already decoded. */
+  /**
+   * Whether the caller decodes the results. If so, the executor passes on the documents that it has
+   * already decoded.
+   */
   readonly decodes?: boolean;
-  /**
-   * Called by a write that takes several turns to begin. The caller's later requests wait until the returned function
-   * is called; further calls of it do nothing.
-   */
-  readonly hold?: (() => () => void) | undefined;
-}
-
-/**
- * Calls `commit`, which writes so many bytes, once the caller's write budget allows it.
- *
- * @throws {KvsError} `QUOTA_EXCEEDED`, or the reason of the request's `kill`, without calling `commit`.
- */
-type CommitCharge = <T>(bytes: number, commit: () => Promise<T>) => Promise<T>;
-
-/** Lets a gateway make entity tags, and check a condition atomically with its write. */
-export interface RowWitness {
-  /**
-   * Called with what a request finds. A write holds the lock of the row then, and calls it again if it is evaluated again.
-   *
-   * @param key Differs for each key and document of a store.
-   * @returns What a write demands in place of the `ifVersion` of its request.
-   * @throws {KvsError} to refuse the write.
-   */
-  found(key: Uint8Array, row: WitnessedRow | undefined): number | undefined;
-  /** Called with the `_version` that a new document gets, each time that its write is evaluated. */
-  inserted?(version: number): void;
-  /** Called when the write of a document is committed, unless it is a part of the caller's transaction. */
-  committed(version: number): void;
-}
-
-export interface WitnessedRow {
-  /** As `ifVersion` names it. */
-  readonly version: number;
-  /** The version of the commit that has written the row; 0 if the caller's transaction has. */
-  readonly commit: number;
-}
-
-/** Bounds what some queries hold together. Nobody waits for room, since a query that asks holds some already. */
-export interface MemoryQuota extends ShareOwned {
-  /** Whether so many more bytes fit, with a part left over for the queries that cannot go on in a file. */
-  hasSpare(bytes: number): boolean;
-  /** @throws {KvsError} `MEMORY_LIMIT` unless so many more bytes fit. */
-  require(bytes: number): void;
-  /** Counts bytes whether they fit or not. A negative number gives them back. */
-  add(bytes: number): void;
-  /** Makes the quota's subject the `TurnBudget.owner` of the running work. Absent for other owners. */
-  readonly takeTurn?: (() => void) | undefined;
-}
-
-export interface OwnedQuota extends MemoryQuota {
-  /** Whether the bound is only the owner's share, and no quota that an administrator has set. */
-  readonly isShareOnly?: boolean;
-  /** The temporary files of the owner's sorts. */
-  readonly files?: FileQuota;
-}
-
-interface FileQuota {
-  /** Each sort adds what it writes, and subtracts that when it ends. */
-  usedBytes: number;
-  /** `Infinity` unless the owner has a quota of storage. */
-  readonly limitBytes: number;
-}
-
-/** Counts what one cursor holds between its steps, in the memory of its server and in the share of its owner. */
-export interface CursorCharge {
-  /** The cursor holds so many bytes of documents from now on. They count whether they fit or not. */
-  hold(documentBytes: number): void;
-  /** `MEMORY_LIMIT` while the latest `hold` has its owner beyond the share. The caller then ends this cursor, or an older one. */
-  refusal(): KvsError | undefined;
-  /** Gives all back. Later calls of the charge have no effect. */
-  release(): void;
-}
-
-/** Bounds what one request stores in several commits. */
-export interface StorageQuota {
-  /**
-   * Call it before each commit, and while no lock is held: it may measure the caller's data.
-   *
-   * @throws {KvsError} `QUOTA_EXCEEDED`; `NOT_LEADER`.
-   */
-  requireRoom(): Promise<void>;
-}
-
-/** The members of a context that bound the memory of a query. */
-export type MemoryLimits = Pick<RequestContext, "memoryBytes" | "memoryQuota">;
-
-interface ScanAdmission {
-  /** Called between the steps of a query. Returns a promise if the query must wait. */
-  admit(query: AdmittedQuery): Promise<void> | undefined;
-  /** Called when a query has finished reading. */
-  release(query: AdmittedQuery): void;
-}
-
-interface AdmittedQuery extends Pick<ObservedQuery, "examined"> {
-  /** Whether the query was canceled or has timed out, and will fail when it resumes. */
-  isStopped(): boolean;
-}
-
-export interface QueryObserver {
-  /** A query has chosen its plan. */
-  begin(query: ObservedQuery): void;
-  /** It is also called for a query that has failed before it had a plan. */
-  end(query: ObservedQuery): void;
-}
-
-export interface ObservedQuery {
-  /** Its figures so far. */
-  readonly examined: { readonly keysExamined: number; readonly documentsExamined: number };
-  describePlan(): PlanDescription;
 }
 
 /** The context of a request that needs nothing special. */
-export const PLAIN: RequestContext = {};
+export const PLAIN: CallerContext = {};
 
 export interface ReadConsistency extends ReadOptions {
   /** The data are not older than this version. */
@@ -261,7 +118,7 @@ export interface TransactionExecutor extends Executor {
   readonly isOpen: boolean;
   /** Whether others wait for its locks. */
   readonly isAwaited: boolean;
-  /** Whether it obeys `RequestContext.afterWrites`. Default: false. */
+  /** Whether it obeys `CallerContext.afterWrites`. Default: false. */
   readonly takesAtCommit?: boolean;
   /** Whether its connection has so many unanswered writes with `afterWrites` that further ones go singly. Default: false. */
   readonly isCongested?: boolean;

@@ -11,12 +11,8 @@ import type { DocumentObject } from "@kvs/codec";
 import type { CancelSignal, KvsError } from "@kvs/env";
 import type { AggregateIntoRequest } from "../requests/aggregate.ts";
 import type { MemberRole, NodeLocation } from "../wire/cluster-status.ts";
-import type {
-  Batch,
-  CursorCharge,
-  DatabaseExecutor,
-  RequestContext,
-} from "../executors/executor.ts";
+import type { Batch, DatabaseExecutor, RequestContext } from "../executors/executor.ts";
+import type { CursorCharge } from "../executors/request-scope.ts";
 import type { ShareOwned } from "../data/transaction-options.ts";
 import type { LocalReplica } from "../api/hosted-database.ts";
 import type { Grant } from "../security/accounts.ts";

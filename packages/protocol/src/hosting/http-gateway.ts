@@ -9,7 +9,7 @@
 import type { CancelSignal, HttpRequest, HttpResponse, KvsError, Outcome, Span } from "@kvs/env";
 import { protocolError } from "../base/protocol-error.ts";
 import type { Principal } from "../base/principal.ts";
-import type { CursorCharge } from "../executors/executor.ts";
+import type { CursorCharge } from "../executors/request-scope.ts";
 import type { ShareOwned } from "../data/transaction-options.ts";
 import type { GatewayCommandKind, GatewayUse } from "./gateway-host.ts";
 

@@ -7,7 +7,7 @@ import type { Aggregation } from "./aggregate.ts";
 import { type AnswerFormat, FLAG, NOTHING } from "./answer-formats.ts";
 import { checkInteger } from "../base/arguments.ts";
 import { Encoded } from "../data/encoded.ts";
-import type { Executor, RequestContext } from "../executors/executor.ts";
+import type { Executor, CallerContext } from "../executors/executor.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
 import { KnownOptions } from "../base/known-options.ts";
@@ -125,7 +125,7 @@ export async function readChanges(
   signal: CancelSignal | undefined,
 ): Promise<RawChanges> {
   // Whatever the client's default is: a node that is behind would not know the token.
-  const context: RequestContext = { signal, consistency: { consistency: "linearizable" } };
+  const context: CallerContext = { signal, consistency: { consistency: "linearizable" } };
   try {
     return await executor.execute(request, context);
   } catch (error) {

@@ -1,6 +1,6 @@
 /** The requests about the members of a cluster, its leader and its backup. */
 import { decodeDocument } from "@kvs/codec";
-import type { Batches, Executor, RequestContext } from "../executors/executor.ts";
+import type { Batches, Executor, CallerContext } from "../executors/executor.ts";
 import { INVITATION, NOTHING, STATUS, TEXT, TOKEN } from "./answer-formats.ts";
 import type { ClusterStatus } from "../wire/cluster-status.ts";
 import {
@@ -152,7 +152,7 @@ export const CLUSTER_ROWS: RequestRows<{
 /** Has the leader take a full backup, and waits for its end. If the context is canceled, the backup goes on. */
 export async function takeFullBackup(
   executor: Executor,
-  context: RequestContext,
+  context: CallerContext,
 ): Promise<TakenBackup> {
   return resultOf(await executor.execute({ type: "takeBackup" }, context), context, "backup");
 }

@@ -139,7 +139,7 @@ export interface RepeatRow<A> {
   isProof(this: void, answer: A): boolean;
   /**
    * `version`: the version of the commit. `givenIds`: the ids of the request's documents. `stored`: what the database
-   * answers under `RequestContext.executedAt`. Otherwise the answer is always the same.
+   * answers under `RequestScope.executedAt`. Otherwise the answer is always the same.
    */
   readonly answer: "version" | "givenIds" | "stored" | { readonly always: A };
 }

@@ -5,7 +5,7 @@
 import { throwIfCanceled } from "@kvs/env/internal";
 import type { DatabaseStats } from "../data/database-stats.ts";
 import { CHUNKS, type ItemFormat, NOTHING, STATS } from "./answer-formats.ts";
-import type { Batches, Executor, RequestContext } from "../executors/executor.ts";
+import type { Batches, Executor, CallerContext } from "../executors/executor.ts";
 import { KnownOptions } from "../base/known-options.ts";
 import { CURSOR_BATCH_BYTES } from "../base/limits.ts";
 import { protocolError } from "../base/protocol-error.ts";
@@ -142,7 +142,7 @@ export const STORE_ROWS: RequestRows<{
 /** Compacts the store behind an executor, and waits for the end. If the context is canceled, the compaction goes on. */
 export async function compactStore(
   executor: Executor,
-  context: RequestContext,
+  context: CallerContext,
 ): Promise<CompactionResult> {
   return resultOf(await executor.execute({ type: "compact" }, context), context, "compaction");
 }
@@ -150,7 +150,7 @@ export async function compactStore(
 /** Waits through the empty steps of long work for its one item. @param what Names the work in a message. */
 export async function resultOf<T>(
   steps: Batches<T>,
-  context: RequestContext,
+  context: CallerContext,
   what: string,
 ): Promise<T> {
   try {

@@ -7,7 +7,7 @@ import {
   type Executor,
   OpenBatches,
   PLAIN,
-  type RequestContext,
+  type CallerContext,
 } from "../../executors/executor.ts";
 import type { PipelineExplanation } from "../../data/explanation.ts";
 import { adviseOnMisnamedCalls } from "../misnamed-calls.ts";
@@ -35,7 +35,7 @@ export class PipelineCursor<T> implements AggregateCursor<T> {
   readonly #executor: Executor;
   readonly #collection: string;
   readonly #aggregation: Aggregation;
-  readonly #context: RequestContext;
+  readonly #context: CallerContext;
   #isUsed = false;
 
   static {
@@ -46,7 +46,7 @@ export class PipelineCursor<T> implements AggregateCursor<T> {
     executor: Executor,
     collection: string,
     aggregation: Aggregation,
-    context: RequestContext,
+    context: CallerContext,
   ) {
     this.#executor = executor;
     this.#collection = collection;

@@ -6,12 +6,7 @@ import {
 } from "@kvs/codec/internal";
 import { exactReads } from "../../executors/exact-reads.ts";
 import type { LiveReaders } from "../live/live-query.ts";
-import {
-  type Executor,
-  OpenBatches,
-  PLAIN,
-  type RequestContext,
-} from "../../executors/executor.ts";
+import { type Executor, OpenBatches, PLAIN, type CallerContext } from "../../executors/executor.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import type { Aggregation } from "../../requests/aggregate.ts";
 import { Encoded, objectOf } from "../../data/encoded.ts";
@@ -552,7 +547,7 @@ export interface UpdateOptions extends DocumentCondition {
   readonly upsert?: boolean;
 }
 
-const READS: RequestContext = { decodes: true };
+const READS: CallerContext = { decodes: true };
 
 /** Implements `Collection` over an executor. */
 export class ExecutorCollection<T extends object, Id = string> implements Collection<T, Id> {
@@ -968,7 +963,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   }
 }
 
-function reading(options: DocumentReadOptions | undefined): RequestContext {
+function reading(options: DocumentReadOptions | undefined): CallerContext {
   if (options === undefined || options === null) return READS;
   const consistency = options.exact === undefined ? options : { ...options, exact: undefined };
   checkFlag("exact", options.exact);

@@ -13,7 +13,7 @@ import {
   type Batches,
   type Executor,
   OpenBatches,
-  type RequestContext,
+  type CallerContext,
 } from "../../executors/executor.ts";
 import type { Explanation } from "../../data/explanation.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../../base/limits.ts";
@@ -179,7 +179,7 @@ interface CursorSource {
 export class ExecutorCursor<T> implements Cursor<T> {
   readonly #executor: Executor;
   readonly #collection: string;
-  readonly #context: RequestContext;
+  readonly #context: CallerContext;
   readonly #readers: LiveReaders | undefined;
   #query: FindQuery;
   #isUsed = false;
@@ -192,7 +192,7 @@ export class ExecutorCursor<T> implements Cursor<T> {
     executor: Executor,
     { collection, readers }: CursorSource,
     query: FindQuery,
-    context: RequestContext,
+    context: CallerContext,
   ) {
     this.#executor = executor;
     this.#readers = readers;

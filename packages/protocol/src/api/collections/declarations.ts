@@ -15,7 +15,7 @@ import type { BeginOptions } from "../../data/transaction-options.ts";
 import {
   type DatabaseExecutor,
   type Executor,
-  type RequestContext,
+  type CallerContext,
   type TransactionExecutor,
   ownedAnswer,
 } from "../../executors/executor.ts";
@@ -80,7 +80,7 @@ export class Declarations implements DatabaseExecutor {
     return (this.#setups.get(name) ?? this.root.#setups.get(name))?.longs;
   }
 
-  execute<R extends DataRequest>(request: R, context: RequestContext): Answer<R> {
+  execute<R extends DataRequest>(request: R, context: CallerContext): Answer<R> {
     if (request.type === "setSchema") this.setupOf(request.collection); // for rule 5
     if (this.#setups.size === 0) return this.#inner.execute(request, context);
     return this.#pass(request, context, storesDocuments(request) ? Need.WRITE : undefined);
@@ -115,7 +115,7 @@ export class Declarations implements DatabaseExecutor {
     return preparing.length === 0 ? undefined : Promise.all(preparing);
   }
 
-  #pass<R extends DataRequest>(request: R, context: RequestContext, need?: Need): Answer<R> {
+  #pass<R extends DataRequest>(request: R, context: CallerContext, need?: Need): Answer<R> {
     const name = collectionOf(request);
     const setup = this.#setups.get(name);
     const answer =
@@ -161,7 +161,7 @@ class RequestQueue {
   pass<R extends DataRequest>(
     to: Executor,
     given: R,
-    context: RequestContext,
+    context: CallerContext,
     ready: Promise<unknown> | undefined,
   ): Answer<R> {
     if (ready === undefined && this.#last === undefined) return to.execute(given, context);
@@ -203,7 +203,7 @@ function storesDocuments(request: DataRequest): boolean {
 function withLongs<R extends DataRequest>(
   setup: CollectionSetup | undefined,
   request: R,
-  context: RequestContext,
+  context: CallerContext,
   answer: Answer<R>,
 ): Answer<R> {
   const isDecoded = request.type === "modify" ? request.returns !== undefined : context.decodes;

@@ -113,7 +113,7 @@ export function storeSilence(
     .catch(ignoreFailure);
 }
 
-/** A collection whose requests do not delay a shutdown: see `RequestContext.shutdown`. */
+/** A collection whose requests do not delay a shutdown: see `CallerContext.shutdown`. */
 export function collectionUntil(
   { executor }: HolderContext,
   name: string,

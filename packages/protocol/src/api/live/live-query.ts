@@ -8,7 +8,7 @@ import {
   isKvsError,
 } from "@kvs/env/internal";
 import { exact } from "../../executors/exact-reads.ts";
-import type { Executor, RequestContext } from "../../executors/executor.ts";
+import type { Executor, CallerContext } from "../../executors/executor.ts";
 import { objectOf } from "../../data/encoded.ts";
 import {
   LIVE_WAIT_MS,
@@ -100,7 +100,7 @@ interface Poll {
 export interface LiveSource {
   readonly executor: Executor;
   readonly fields: QueryFields;
-  readonly context: RequestContext;
+  readonly context: CallerContext;
   readonly readers: LiveReaders | undefined;
 }
 

@@ -3,7 +3,7 @@ import { type CancelSignal, ignoreFailure, throwIfCanceled } from "@kvs/env/inte
 import type { BeginOptions } from "../../data/transaction-options.ts";
 import type {
   DatabaseExecutor,
-  RequestContext,
+  CallerContext,
   TransactionExecutor,
 } from "../../executors/executor.ts";
 import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../../requests/requests.ts";
@@ -38,7 +38,7 @@ class FencedExecutor implements DatabaseExecutor {
 
   execute<R extends DataRequest>(
     request: R,
-    context: RequestContext,
+    context: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     return REQUEST_FORMATS[request.type].kind.isWrite
       ? this.#write(request, context)
@@ -63,7 +63,7 @@ class FencedExecutor implements DatabaseExecutor {
     }
   }
 
-  async #write<R extends DataRequest>(request: R, context: RequestContext): Promise<AnswerTo<R>> {
+  async #write<R extends DataRequest>(request: R, context: CallerContext): Promise<AnswerTo<R>> {
     const { name, holder, signal } = this.#lease;
     throwIfCanceled(this.#signal);
     throwIfCanceled(signal);

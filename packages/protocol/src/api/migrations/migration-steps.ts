@@ -30,7 +30,7 @@ import {
   type Executor,
   OpenBatches,
   PLAIN,
-  type RequestContext,
+  type CallerContext,
   type TransactionExecutor,
 } from "../../executors/executor.ts";
 import type { Modification, ModifyRequest } from "../../requests/modify.ts";
@@ -59,7 +59,7 @@ const WALK_OPTIONS: KnownOptions<WalkOptions> = new KnownOptions("walk", {
 });
 /** Documents are stored by the bytes of their ids, whatever the collation of their collection. */
 const BY_BYTES = { collation: { locale: "simple" } } as const;
-const LATEST: RequestContext = { consistency: { consistency: "linearizable" } };
+const LATEST: CallerContext = { consistency: { consistency: "linearizable" } };
 
 interface Walk {
   readonly collection: string;
@@ -349,7 +349,7 @@ async function readPage(
   executor: Executor,
   collection: string,
   options: Pick<FindQuery, "filter" | "after" | "limit" | "projection">,
-  context: RequestContext = PLAIN,
+  context: CallerContext = PLAIN,
 ): Promise<Page> {
   const query = { ...BY_BYTES, sort: { _id: 1 }, ...options } as const;
   const request = { type: "page", collection, query, bytesMax: CURSOR_BATCH_BYTES } as const;
@@ -444,7 +444,7 @@ class Unvalidated implements TransactionExecutor {
 
   execute<R extends DataRequest>(
     request: R,
-    context: RequestContext,
+    context: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { type } = request;
     if (type === "commit" || type === "prepare")
@@ -481,7 +481,7 @@ class Unvalidated implements TransactionExecutor {
 
   async #write(
     request: RequestOf<"insert" | "update" | "modify">,
-    context: RequestContext,
+    context: CallerContext,
   ): Promise<unknown> {
     const { collection } = request;
     this.#written.add(collection);

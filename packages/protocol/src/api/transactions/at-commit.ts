@@ -14,7 +14,7 @@ import { checkCollectionName } from "../../base/names.ts";
 import {
   type Executor,
   PLAIN,
-  type RequestContext,
+  type CallerContext,
   type TransactionExecutor,
 } from "../../executors/executor.ts";
 import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../../requests/requests.ts";
@@ -156,7 +156,7 @@ export class NotedWrites implements Executor {
 
   execute<R extends DataRequest>(
     request: R,
-    context: RequestContext,
+    context: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (this.#ending !== undefined)
       return this.#ending.then<AnswerTo<R>>(() => this.#inner.execute(request, context));
@@ -181,7 +181,7 @@ export class NotedWrites implements Executor {
   }
 
   /** Runs the writes, and then the request if there is one. After a failure the transaction is rolled back. */
-  async finish(end?: DataRequest, context: RequestContext = PLAIN): Promise<unknown> {
+  async finish(end?: DataRequest, context: CallerContext = PLAIN): Promise<unknown> {
     this.#isClosed = true;
     let ended!: () => void;
     this.#ending = new Promise<void>((resolve) => (ended = resolve));
@@ -207,7 +207,7 @@ export class NotedWrites implements Executor {
   async #send(
     writes: readonly NotedWrite[],
     end: DataRequest | undefined,
-    context: RequestContext,
+    context: CallerContext,
   ): Promise<unknown> {
     const inner = this.#inner;
     const isTogether = this.#canSendTogether(writes);
@@ -268,7 +268,7 @@ class NotedWrite implements Executor {
     return this.#request !== undefined;
   }
 
-  execute<R extends DataRequest>(given: R, context: RequestContext): Promise<AnswerTo<R>> {
+  execute<R extends DataRequest>(given: R, context: CallerContext): Promise<AnswerTo<R>> {
     const request = kept(given) as R;
     if (this.#target === undefined && REQUEST_FORMATS[request.type].kind.isWrite) {
       this.#request = request;
@@ -278,7 +278,7 @@ class NotedWrite implements Executor {
     return this.#target.then<AnswerTo<R>>((target) => target.execute(request, context));
   }
 
-  async run(target: Executor, context: RequestContext): Promise<void> {
+  async run(target: Executor, context: CallerContext): Promise<void> {
     try {
       this.#resume?.(target);
       await (this.#request === undefined ? this.#called : attempt(target, this.#request, context));
@@ -304,7 +304,7 @@ function kept(request: DataRequest): DataRequest {
 async function attempt(
   target: Executor,
   request: DataRequest,
-  context: RequestContext,
+  context: CallerContext,
 ): Promise<unknown> {
   return target.execute(request, context);
 }
