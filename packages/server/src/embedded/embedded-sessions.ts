@@ -31,13 +31,13 @@ import {
   encodeBatch,
 } from "@kvs/txn/internal";
 import { shuttingDown } from "../connection/exchange.ts";
-import { PassedWrites } from "../replication/sessions/passed-writes.ts";
+import { PassedWrites } from "../replication/sessions/no-effect-writes.ts";
 import {
   type NumberingLog,
   failWrite,
   outcomeOf,
   repeatWrite,
-} from "../replication/sessions/repeat-write.ts";
+} from "../replication/sessions/execute-retry.ts";
 import { answersOf } from "../replication/replicated-executor.ts";
 import { NO_EFFECT } from "../replication/sessions/session-table.ts";
 import { answeredBefore, writeKnown } from "../replication/sessions/write-claims.ts";

@@ -15,7 +15,7 @@ import {
 } from "@kvs/env/internal";
 import { protocolError } from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
-import { PacedQuestions } from "../replication/paced-questions.ts";
+import { PacedQuestions } from "../replication/read-index-pacer.ts";
 import { continues } from "../timelines/history.ts";
 import { type CommitSource, type SourceHead } from "./commit-source.ts";
 import { type StreamReaderStore } from "./stream-reader-store.ts";

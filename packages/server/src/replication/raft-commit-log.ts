@@ -12,7 +12,7 @@ import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence, fenced } from "./fence.ts";
-import { PassedWrites } from "./sessions/passed-writes.ts";
+import { PassedWrites } from "./sessions/no-effect-writes.ts";
 import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./sessions/write-claims.ts";

@@ -19,13 +19,13 @@ import { type PeerGate } from "./membership/founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
 import { Leadership } from "./leadership.ts";
 import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
-import { PacedQuestions } from "./paced-questions.ts";
+import { PacedQuestions } from "./read-index-pacer.ts";
 import {
   type NumberingLog,
   type WriteAnswers,
   failWrite,
   repeatWrite,
-} from "./sessions/repeat-write.ts";
+} from "./sessions/execute-retry.ts";
 import { type Replica } from "./replica.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";

@@ -3,7 +3,7 @@ import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
 import { type Get } from "./get-rounds.ts";
 import { type Leadership } from "./leadership.ts";
-import { type WriteAnswers } from "./sessions/repeat-write.ts";
+import { type WriteAnswers } from "./sessions/execute-retry.ts";
 import { type StoreCondition } from "./store-condition.ts";
 
 /**

@@ -12,7 +12,7 @@ import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Replica } from "./replica.ts";
 import { storedOwner } from "./sessions/session-table.ts";
 import { ReplicatedExecutor } from "./replicated-executor.ts";
-import { outcomeOf } from "./sessions/repeat-write.ts";
+import { outcomeOf } from "./sessions/execute-retry.ts";
 
 export interface ReplicatedDatabaseDependencies {
   readonly clock: Clock;

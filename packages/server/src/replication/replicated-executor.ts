@@ -32,7 +32,7 @@ import {
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
-import { type Recall, type WriteAnswers } from "./sessions/repeat-write.ts";
+import { type Recall, type WriteAnswers } from "./sessions/execute-retry.ts";
 import { type Replica } from "./replica.ts";
 import { toClientError } from "./replication-error.ts";
 

@@ -114,10 +114,10 @@ export const mutants = [
   {
     id: "server.share-open-question",
     breaks: "a follower answers a read by a read index that it asked for before the read came",
-    file: "packages/server/src/replication/paced-questions.ts",
+    file: "packages/server/src/replication/read-index-pacer.ts",
     find: "return (this.#next ??=",
     replace: "return this.#open ?? (this.#next ??=",
-    tests: { "packages/server/test/replication/paced-questions.test.ts": "none before its reads" },
+    tests: { "packages/server/test/replication/read-index-pacer.test.ts": "none before its reads" },
   },
   {
     id: "server.read-without-index",

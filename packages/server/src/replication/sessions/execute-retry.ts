@@ -1,7 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
-import { type PassedWrites } from "./passed-writes.ts";
+import { type PassedWrites } from "./no-effect-writes.ts";
 import { NO_EFFECT } from "./session-table.ts";
 import { type WriteClaims } from "./write-claims.ts";
 

@@ -1,7 +1,7 @@
 import { sleep } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { PacedQuestions } from "../../src/replication/paced-questions.ts";
+import { PacedQuestions } from "../../src/replication/read-index-pacer.ts";
 
 const ANSWER_MS = 2;
 

@@ -1,7 +1,7 @@
 import { type NumberedWrite } from "@kvs/protocol";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { PassedWrites } from "../../../src/replication/sessions/passed-writes.ts";
+import { PassedWrites } from "../../../src/replication/sessions/no-effect-writes.ts";
 
 test("refused writes of one key are admitted again in order, without each visiting all the others", () => {
   const { clock } = new Simulation({ seed: 1 }).addHost("host").environment;
