@@ -51,7 +51,7 @@ export const mutants = [
     id: "access.foreign-session",
     breaks: "anybody may use a session whose id it guesses",
     file: "packages/server/src/replication/sessions/write-claims.ts",
-    find: "if (session.owner !== write.owner) throw sessionExpired(write);",
+    find: "if (session.owner !== write.owner) throw sessionExpiredError(write);",
     replace: "",
     tests: {
       "packages/client/test/access/what-shows.test.ts": "another principal can neither read",

@@ -48,7 +48,7 @@ export class LogHold {
   truncationLimit(archivedIndex: LogIndex | undefined): LogIndex {
     const { bytes, records } = this.#sizeAfter(this.#index);
     const fits = bytes <= Math.min(this.#limitBytes, this.#freeBytes) && records <= RECORDS_MAX;
-    if (fits && !this.#deps.diskSpace.isClearingUp) return this.#index;
+    if (fits && !this.#deps.diskSpace.isTruncatingLogs) return this.#index;
     if (archivedIndex !== undefined) return archivedIndex;
     this.#yieldedIndex = this.#index;
     return Infinity;

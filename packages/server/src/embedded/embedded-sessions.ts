@@ -31,16 +31,16 @@ import {
   encodeBatch,
 } from "@kvs/txn/internal";
 import { shuttingDown } from "../connection/exchange.ts";
-import { PassedWrites } from "../replication/sessions/no-effect-writes.ts";
+import { NoEffectWrites } from "../replication/sessions/no-effect-writes.ts";
 import {
-  type NumberingLog,
+  type SessionLog,
   failWrite,
   outcomeOf,
-  repeatWrite,
+  executeRetry,
 } from "../replication/sessions/execute-retry.ts";
-import { answersOf } from "../replication/replicated-executor.ts";
+import { resultRulesOf } from "../replication/replicated-executor.ts";
 import { NO_EFFECT } from "../replication/sessions/session-table.ts";
-import { answeredBefore, writeKnown } from "../replication/sessions/write-claims.ts";
+import { belowFloorError, duplicateWriteError } from "../replication/sessions/write-claims.ts";
 
 /** A session is forgotten after this time without a write, as its receipts are. */
 const IDLE_MS = 3_600_000;
@@ -66,20 +66,20 @@ export class EmbeddedSessions {
   readonly #environment: Environment;
   readonly #sessions = new Map<number, Session>();
   readonly #scratch = new ByteWriter({ initialBytes: 64 });
-  readonly #passed: PassedWrites;
-  readonly #numbering: NumberingLog;
+  readonly #noEffectWrites: NoEffectWrites;
+  readonly #numbering: SessionLog;
   #log: LocalCommitLog | undefined;
   #engine: DatabaseEngine | undefined;
 
   constructor(environment: Environment) {
     this.#environment = environment;
-    this.#passed = new PassedWrites(environment.clock, {
-      isUndecided: (write) => this.#isUndecided(write),
+    this.#noEffectWrites = new NoEffectWrites(environment.clock, {
+      canPropose: (write) => this.#canPropose(write),
       hasLater: ({ session, sequence }) => (this.#sessions.get(session)?.highest ?? 0) > sequence,
-      close: (write) => this.#close(write),
+      cancel: (write) => this.#close(write),
     });
     this.#numbering = {
-      passed: this.#passed,
+      noEffectWrites: this.#noEffectWrites,
       claims: {
         find: (write) => {
           const known = this.#sessionOf(write).writes.get(write.sequence);
@@ -88,8 +88,8 @@ export class EmbeddedSessions {
         isClaimed: (write) => this.#sessionOf(write).writes.has(write.sequence),
         release: () => undefined, // a proposal that fails removes itself
       },
-      settle: (write) => this.#settle(write),
-      close: (write) => this.#settle(write, true),
+      untilDecided: (write) => this.#settle(write),
+      cancel: (write) => this.#settle(write, true),
     };
   }
 
@@ -101,8 +101,9 @@ export class EmbeddedSessions {
       append: (commit) =>
         commit.number === undefined ? log.append(commit) : this.#append(commit, commit.number),
       requireNew: (write) => void this.#requireNew(write),
-      admit: (write, lockKeys) => this.#passed.admit(write, lockKeys),
-      passOver: (write, lockKeys, isRefused) => this.#passed.pass(write, lockKeys, isRefused),
+      admit: (write, lockKeys) => this.#noEffectWrites.admit(write, lockKeys),
+      passOver: (write, lockKeys, isRefused) =>
+        this.#noEffectWrites.passOver(write, lockKeys, isRefused),
     };
   }
 
@@ -142,23 +143,23 @@ export class EmbeddedSessions {
   }
 
   #write(inner: DatabaseExecutor, request: DataRequest, context: RequestContext): unknown {
-    const { isProof, recall } = answersOf(request, (executedAt) =>
+    const { isProof, recall } = resultRulesOf(request, (executedAt) =>
       inner.execute(request, { ...context, executedAt }),
     );
     if (recall === undefined) return inner.execute(request, context);
     const [log, write] = [this.#numbering, context.write!];
     const evaluate = async (): Promise<unknown> => inner.execute(request, context);
-    if (write.isRepeated) return repeatWrite(log, write, evaluate, { isProof, recall });
+    if (write.isRepeated) return executeRetry(log, write, evaluate, { isProof, recall });
     return evaluate().then(
       (answer) => {
-        if (!isProof(answer)) log.passed.end(write);
+        if (!isProof(answer)) log.noEffectWrites.end(write);
         return answer;
       },
       (error: unknown) => failWrite(log, write, error),
     );
   }
 
-  #isUndecided({ session, sequence }: NumberedWrite): boolean {
+  #canPropose({ session, sequence }: NumberedWrite): boolean {
     const known = this.#sessions.get(session);
     return known === undefined || (sequence >= known.floor && !known.writes.has(sequence));
   }
@@ -186,7 +187,7 @@ export class EmbeddedSessions {
       session = { floor: 0, usedMs: 0, writes: new Map(), highest: 0 };
       this.#sessions.set(write.session, session);
     }
-    if (write.sequence < session.floor) throw answeredBefore(write);
+    if (write.sequence < session.floor) throw belowFloorError(write);
     session.usedMs = this.#environment.clock.monotonicMs();
     if (write.floor <= session.floor) return session;
     session.floor = write.floor;
@@ -197,7 +198,7 @@ export class EmbeddedSessions {
 
   #requireNew(write: NumberedWrite): Session {
     const session = this.#sessionOf(write);
-    if (session.writes.has(write.sequence)) throw writeKnown(write);
+    if (session.writes.has(write.sequence)) throw duplicateWriteError(write);
     return session;
   }
 
@@ -209,7 +210,7 @@ export class EmbeddedSessions {
     } catch (error) {
       return listener.onFailed(error);
     }
-    this.#passed.overtake(write, commit.keys.lockKeys);
+    this.#noEffectWrites.overtake(write, commit.keys.lockKeys);
     session.highest = Math.max(session.highest, write.sequence);
     const { writes } = session;
     const { promise: answered, resolve } = Promise.withResolvers<void>();
@@ -266,7 +267,7 @@ export class EmbeddedSessions {
       await this.#log!.sync()?.catch((error: unknown) => Promise.reject(inDoubt(error)));
       writes.set(sequence, copy.doubtfulVersion);
     }
-    if (closes && this.#isUndecided(write)) this.#close(write);
+    if (closes && this.#canPropose(write)) this.#close(write);
   }
 }
 

@@ -271,7 +271,7 @@ export class CommitStreamServer {
         }
       }
     } catch (error) {
-      origin.state.condition.note(error);
+      origin.state.condition.noteDamage(error);
       throw isKvsError(error, "TXN_CLOSED") ? ended() : error;
     }
   }

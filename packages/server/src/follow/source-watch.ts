@@ -15,7 +15,7 @@ import {
 } from "@kvs/env/internal";
 import { protocolError } from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
-import { PacedQuestions } from "../replication/read-index-pacer.ts";
+import { ReadIndexPacer } from "../replication/read-index-pacer.ts";
 import { continues } from "../timelines/history.ts";
 import { type CommitSource, type SourceHead } from "./commit-source.ts";
 import { type StreamReaderStore } from "./stream-reader-store.ts";
@@ -49,7 +49,7 @@ export class SourceWatch {
   /** The stream reader has every write that was acknowledged before this time. */
   confirmed: { readonly monotonicMs: number; readonly wallMs: number } | undefined;
   readonly #deps: SourceWatchDependencies;
-  readonly #questions: PacedQuestions;
+  readonly #questions: ReadIndexPacer;
   /** Failures in a row of the source in use. */
   #failures = 0;
   #contacts = 0;
@@ -60,7 +60,7 @@ export class SourceWatch {
 
   constructor(deps: SourceWatchDependencies) {
     this.#deps = deps;
-    this.#questions = new PacedQuestions(deps.environment.clock, () => this.#ask());
+    this.#questions = new ReadIndexPacer(deps.environment.clock, () => this.#ask());
     this.#schedule();
   }
 
@@ -127,7 +127,7 @@ export class SourceWatch {
     this.#timer = scheduleUpkeep(this.#deps.environment.clock, CONTACT_MS, () => {
       this.#schedule();
       const { condition, store } = this.#deps.data.state;
-      condition.look(store);
+      condition.poll(store);
       const { state, source } = this.#deps.puller.progress;
       if (state !== "following") {
         this.#failures = 0;

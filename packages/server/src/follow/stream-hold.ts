@@ -102,7 +102,7 @@ export class StreamHold {
 
   /** The log may be truncated up to this entry. */
   truncationLimit(): LogIndex {
-    if (this.#state === "off" || this.#deps.diskSpace.isClearingUp) return Infinity;
+    if (this.#state === "off" || this.#deps.diskSpace.isTruncatingLogs) return Infinity;
     const wanted = this.#wantedIndex();
     const candidates = [...this.#marks, ...this.#pins].map(({ index }) => index);
     const sorted = candidates.filter((index) => index >= wanted).toSorted((a, b) => a - b);

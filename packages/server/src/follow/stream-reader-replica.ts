@@ -29,7 +29,7 @@ export interface StreamReaderReplicaOptions {
 
 /** Gives databases access to a stream reader's data. Writes and transactions get `NOT_LEADER`. */
 export class StreamReaderReplica implements Replica, LocalReplica {
-  readonly isBehindAnswers = false;
+  readonly hasUnappliedAcks = false;
   readonly leadership: Replica["leadership"];
   readonly condition: StoreCondition;
   readonly #follower: StreamFollower;
@@ -58,7 +58,7 @@ export class StreamReaderReplica implements Replica, LocalReplica {
   /**
    * This is the store's timestamp, not `version`, because reads can see a batch a moment before `version` includes it.
    */
-  get toldVersion(): Timestamp {
+  get reportedVersion(): Timestamp {
     return this.hasCaughtUp ? this.#follower.store.publishedTs : 0;
   }
 
@@ -117,11 +117,11 @@ export class StreamReaderReplica implements Replica, LocalReplica {
     try {
       return await body();
     } catch (error) {
-      throw this.explain(error);
+      throw this.translateError(error);
     }
   }
 
-  readShortly<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
+  readWithLease<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
     return this.read(freshness, body);
   }
 
@@ -133,12 +133,12 @@ export class StreamReaderReplica implements Replica, LocalReplica {
     return Promise.reject(this.#refusal());
   }
 
-  explain(error: unknown): unknown {
-    this.condition.note(error);
+  translateError(error: unknown): unknown {
+    this.condition.noteDamage(error);
     return toClientError(error, this.#leader());
   }
 
-  withdrawal(): Error {
+  withdrawnError(): Error {
     return this.condition.refusal(this.#leader() ?? this.#follower.standIn);
   }
 

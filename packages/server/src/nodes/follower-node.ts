@@ -75,7 +75,9 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
     this.#options = options;
     this.#replica = new StreamReaderReplica(follower, options);
     const isStandby = options.verifiedAs?.type === "standby";
-    follower.accounts.serveBy(isStandby ? new LocalAccounts(follower, options) : this.#replica);
+    follower.accounts.attachReplica(
+      isStandby ? new LocalAccounts(follower, options) : this.#replica,
+    );
     const admits: StreamReaderCheck = (name, secret) =>
       options.admitsFollower?.(name, secret) === true;
     this.feed = new CommitStreamServer(environment, follower.origin(admits));

@@ -2,7 +2,7 @@ import { type LeaderHint, notLeader } from "@kvs/protocol/internal";
 import { type CommitStreamServer } from "../follow/commit-stream-server.ts";
 import { type NodeIntegrity } from "../follow/node-integrity.ts";
 import { type ReplicaService } from "../replicas/replica-service.ts";
-import { fenced } from "../replication/fence.ts";
+import { fencedError } from "../replication/fence.ts";
 import { type SiteControl } from "../standby/site-control.ts";
 import { type KnownCopy, LAGGING_MS } from "../verify/verified-node.ts";
 import { Verifier } from "../verify/verifier.ts";
@@ -32,8 +32,8 @@ export function memberVerifier(parts: MemberParts): Verifier {
       clusterId: roster.clusterId,
       leader,
       engine: () => (fence.isRaised ? undefined : replica.leadership.engine),
-      refusal: () => (fence.isRaised ? fenced() : notLeader(leader())),
-      explain: (error) => replica.explain(error),
+      refusal: () => (fence.isRaised ? fencedError() : notLeader(leader())),
+      explain: (error) => replica.translateError(error),
       copies: () => copiesOf(parts),
       namesStandby: () => /^kvss?:/.test(site?.status().otherSite ?? ""),
       backup: () => {

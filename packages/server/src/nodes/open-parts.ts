@@ -50,7 +50,7 @@ import { PeerReleaseCheck } from "../replication/membership/peer-release-check.t
 import { ReplicaAccess } from "../replication/replica-access.ts";
 import { ReplicaState } from "../replication/replica-state.ts";
 import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";
-import { dataDiffer } from "../replication/replication-error.ts";
+import { dataDiffersError } from "../replication/replication-error.ts";
 import { Roster } from "../replication/membership/roster.ts";
 import { SessionFile } from "../replication/sessions/session-table.ts";
 import { StoreMachine } from "../replication/store-machine.ts";
@@ -206,8 +206,8 @@ export async function openParts(
   const deps = { ...own, hold };
   const compact = (): Promise<CompactionResult> => compactor.compact();
   replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact, acrossPeers });
-  accounts.serveBy(replica);
-  replica.leadership.look();
+  accounts.attachReplica(replica);
+  replica.leadership.followRole();
   if (node.core.state.isSoleVoter && !node.isWithdrawn) await replica.leadership.untilReady();
   members = openMembers({ ...deps, replica, file, options, transport });
   const logs = { ...deps, logBytesMax: options.logBytesMax };
@@ -232,7 +232,7 @@ async function openNodeFile(
 
 function tellRole(monitor: TimingMonitor | undefined, replica: ReplicaAccess | undefined): void {
   monitor?.roleChanged();
-  replica?.leadership.look();
+  replica?.leadership.followRole();
 }
 
 /** Keeps Raft informed of the store's condition. Call it before others listen, so that they find the node's new role. */
@@ -396,7 +396,9 @@ function groupOptions(
     proposalTimeoutTicks: Infinity,
     ...(onFailure !== undefined && {
       onFailure: (error) =>
-        onFailure(isKvsError(error, "RAFT_LOG_DIFFERS") ? dataDiffer(store.path, error) : error),
+        onFailure(
+          isKvsError(error, "RAFT_LOG_DIFFERS") ? dataDiffersError(store.path, error) : error,
+        ),
     }),
     truncationLimit: () => {
       const { backups, hold } = readers();

@@ -29,7 +29,7 @@ import { NodeIntegrity } from "../follow/node-integrity.ts";
 import { listsReplica } from "../replicas/replica-list.ts";
 import { type ReplicaService, serveReplicas } from "../replicas/replica-service.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
-import { dropApplied, noteCommitted } from "../replication/data-log.ts";
+import { dropApplied, saveCommitIndex } from "../replication/data-log.ts";
 import { type AddNodeOptions } from "../replication/membership/membership.ts";
 import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
@@ -330,7 +330,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       try {
         await replica.leadership.transfer(target);
       } catch (error) {
-        throw replica.explain(error);
+        throw replica.translateError(error);
       }
     }
     return roster.node(target)!.name;
@@ -397,7 +397,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     if (backup !== undefined) await backup.close();
     await this.integrity.close();
     // A command that gives up waiting for a repair must not count as a failure of the replica.
-    const stopped = machine.isWaiting ? node.close() : undefined;
+    const stopped = machine.isAwaitingRepair ? node.close() : undefined;
     machine.stop();
     await stopped;
     this.#deps.monitor.close();
@@ -414,7 +414,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     await machine.close();
     await kept;
     if (node.failure === undefined) {
-      await noteCommitted(groupLog, node.core.commitIndex);
+      await saveCommitIndex(groupLog, node.core.commitIndex);
       const { isSoleVoter, membership } = node.core.state;
       const isAlone = isSoleVoter && membership.current.learners.length === 0;
       // A standby may lack the last commits, and only the log can tell what they have deleted.

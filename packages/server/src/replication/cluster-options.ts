@@ -34,11 +34,13 @@ const NAME_LENGTH_MAX = 64;
 export function parseClusterNodes(text: string, nodeName: string | undefined): ClusterOptions {
   const entries = text.split(",").map((entry) => entry.trim());
   if (entries.length > NODES_MAX) {
-    throw badCluster(`a cluster can have at most ${NODES_MAX} nodes, but got ${entries.length}`);
+    throw badClusterError(
+      `a cluster can have at most ${NODES_MAX} nodes, but got ${entries.length}`,
+    );
   }
   const nodes = entries.map(parseNode);
-  refuseTwice(nodes, "name", ({ name }) => name);
-  refuseTwice(nodes, "address", ({ host, port }) => addressOf(host.toLowerCase(), port));
+  requireDistinct(nodes, "name", ({ name }) => name);
+  requireDistinct(nodes, "address", ({ host, port }) => addressOf(host.toLowerCase(), port));
   return { nodeName: chooseName(nodes, nodeName), nodes };
 }
 
@@ -49,7 +51,7 @@ export function addressOf(host: string, port: number): string {
 
 function parseNode(entry: string): ClusterNode {
   if (entry === "") {
-    throw badCluster(
+    throw badClusterError(
       "the node list has an empty entry; use name=host:port, with a comma between nodes",
     );
   }
@@ -58,7 +60,7 @@ function parseNode(entry: string): ClusterNode {
   const address = at === -1 ? entry : entry.slice(at + 1).trim();
   const { host, port } = parseAddress(address);
   if (at !== -1 && !isName(name)) {
-    throw badCluster(
+    throw badClusterError(
       `invalid node name "${name}": it must have 1 to ${NAME_LENGTH_MAX} letters, digits, "_", "-" or "."`,
     );
   }
@@ -73,12 +75,14 @@ function parseNode(entry: string): ClusterNode {
 export function parseAddress(address: string): Omit<ClusterNode, "name"> {
   const match = /^(\[[0-9A-Fa-f:.]+\]|[^[\]:\s=]+):(\d+)$/.exec(address);
   if (match === null) {
-    throw badCluster(`invalid address "${address}": it must be host:port, such as 10.0.0.1:5000`);
+    throw badClusterError(
+      `invalid address "${address}": it must be host:port, such as 10.0.0.1:5000`,
+    );
   }
   const [, host = "", digits = ""] = match;
   const port = Number(digits);
   if (port < 1 || port > 65_535) {
-    throw badCluster(`invalid port ${digits}: a node's port must be from 1 to 65535`);
+    throw badClusterError(`invalid port ${digits}: a node's port must be from 1 to 65535`);
   }
   return { host: host.startsWith("[") ? host.slice(1, -1) : host, port };
 }
@@ -87,7 +91,7 @@ function isName(name: string): boolean {
   return name.length <= NAME_LENGTH_MAX && /^[A-Za-z0-9_.-]+$/.test(name);
 }
 
-function refuseTwice(
+function requireDistinct(
   nodes: readonly ClusterNode[],
   what: string,
   of: (node: ClusterNode) => string,
@@ -96,7 +100,7 @@ function refuseTwice(
   for (const node of nodes) {
     const value = of(node);
     if (seen.has(value)) {
-      throw badCluster(`two nodes have the ${what} ${value}; each node must have its own`);
+      throw badClusterError(`two nodes have the ${what} ${value}; each node must have its own`);
     }
     seen.add(value);
   }
@@ -106,7 +110,7 @@ function chooseName(nodes: readonly ClusterNode[], nodeName: string | undefined)
   const names = nodes.map(({ name }) => name);
   if (nodeName === undefined) {
     if (nodes.length === 1) return names[0]!;
-    throw badCluster(
+    throw badClusterError(
       `cannot tell which of the listed nodes this is; set --node-id to one of ${names.join(", ")}`,
     );
   }
@@ -114,9 +118,9 @@ function chooseName(nodes: readonly ClusterNode[], nodeName: string | undefined)
   const closest = closestName(nodeName, names);
   const hint =
     closest === undefined ? `the nodes are ${names.join(", ")}` : `did you mean ${closest}?`;
-  throw badCluster(`unknown node ${nodeName}; ${hint}`);
+  throw badClusterError(`unknown node ${nodeName}; ${hint}`);
 }
 
-function badCluster(message: string): Error {
+function badClusterError(message: string): Error {
   return serverError("SERVER_BAD_CLUSTER", message);
 }

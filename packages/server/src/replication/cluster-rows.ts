@@ -28,10 +28,10 @@ export class ClusterRows {
   /** Replaces all rows by those of another store, such as an installed snapshot. */
   replace(rows: readonly FollowedKey[]): void {
     this.#rows = new Map();
-    this.take(rows);
+    this.apply(rows);
   }
 
-  take(changes: readonly FollowedKey[]): void {
+  apply(changes: readonly FollowedKey[]): void {
     for (const [key, value] of changes) if (typeof key === "string") this.#rows.set(key, value);
     for (const listener of this.#listeners) listener();
   }

@@ -151,7 +151,7 @@ export function hasOwnData({ publishedTs }: Store): boolean {
  * Saves the commit index when a node closes. Otherwise a leader could truncate the last entries after the next start,
  * which is safe only if no client has seen them.
  */
-export async function noteCommitted(groupLog: WalGroupLog, commitIndex: LogIndex): Promise<void> {
+export async function saveCommitIndex(groupLog: WalGroupLog, commitIndex: LogIndex): Promise<void> {
   const { hardState } = groupLog.image();
   if (hardState.commitIndex >= commitIndex) return;
   groupLog.write({
@@ -167,7 +167,7 @@ export async function noteCommitted(groupLog: WalGroupLog, commitIndex: LogIndex
  * Drops the applied entries when a node closes that is the only member, so that its next start replays nothing. Members
  * of a larger cluster keep theirs for those who lag. If the disk is full or fails, the entries stay.
  *
- * Call it after `noteCommitted`: a log begins at a committed entry.
+ * Call it after `saveCommitIndex`: a log begins at a committed entry.
  */
 export async function dropApplied(parts: {
   readonly environment: Environment;

@@ -13,22 +13,22 @@ const ENTRY_BYTES = 256;
  */
 const COPIES = 5;
 /** How often free space is checked while there is plenty. Otherwise it is checked for each write that needs some. */
-const LOOK_MS = 250;
+const REFRESH_MS = 250;
 /** Free space counts as plenty if it exceeds what the logs and the page file can grow by between two checks. */
 const PLENTY_BYTES: number = 512 << 20;
 const PLENTY_SEGMENTS = 8;
 /** Pause between two attempts to truncate the logs while writes are refused. */
-const CLEAR_UP_MS = 5000;
+const TRUNCATE_PAUSE_MS = 5000;
 /** How long a write waits for other writes or a truncation to free space: well below its caller's deadline. */
-const PATIENCE_MS = 2000;
+const WAIT_MS = 2000;
 /** Pause between two transfers of leadership, which would otherwise circle when all disks are full. */
-const GIVE_WAY_MS = 60_000;
+const HAND_OVER_PAUSE_MS = 60_000;
 /**
  * Freeing the Raft log takes two truncations. A truncation stops at the point of the saved session table, and only then
  * starts a new save.
  */
-const CUTS = 2;
-const CUT_MS = 50;
+const TRUNCATIONS = 2;
+const TRUNCATION_MS = 50;
 
 export interface DiskSpaceDependencies {
   readonly environment: Environment;
@@ -59,18 +59,18 @@ export class DiskSpace extends ManyFields {
   readonly #deps: DiskSpaceDependencies;
   readonly #plentyBytes: number;
   #freeBytes = 0;
-  #lookedMs = -Infinity;
-  #looking: Promise<void> | undefined;
-  #nextLook: Promise<void> | undefined;
+  #refreshedMs = -Infinity;
+  #refreshing: Promise<void> | undefined;
+  #nextRefresh: Promise<void> | undefined;
   /** Bytes of the writes in flight, and of all writes admitted since free space was last checked. */
   #pendingBytes = 0;
   #recentBytes = 0;
   readonly #waiting = new Mutex();
   #isFull = false;
-  #clearing: Promise<void> | undefined;
-  #clearUpMs = -Infinity;
-  #gaveWayMs = -Infinity;
-  #releases: (() => void)[] = [];
+  #truncating: Promise<void> | undefined;
+  #nextTruncationMs = -Infinity;
+  #handedOverMs = -Infinity;
+  #releaseWaiters: (() => void)[] = [];
   #isClosed = false;
 
   private constructor(deps: DiskSpaceDependencies) {
@@ -81,56 +81,56 @@ export class DiskSpace extends ManyFields {
 
   static async open(deps: DiskSpaceDependencies): Promise<DiskSpace> {
     const space = new DiskSpace(deps);
-    await space.#look();
+    await space.#refresh();
     return space;
   }
 
   /** Whether a batch waits for space. */
-  get isAwaited(): boolean {
+  get hasWaiters(): boolean {
     return this.#waiting.isHeld;
   }
 
   /** Whether the logs are being truncated because the disk is full. */
-  get isClearingUp(): boolean {
-    return this.#clearing !== undefined;
+  get isTruncatingLogs(): boolean {
+    return this.#truncating !== undefined;
   }
 
   /** Whether the disk has been full, and has too little space for this node to lead again. */
   get isStillFull(): boolean {
-    if (!this.#isFull && this.#gaveWayMs === -Infinity) return false;
+    if (!this.#isFull && this.#handedOverMs === -Infinity) return false;
     if (this.#isPlenty(0)) return false;
     return this.#freeBytes < MARGIN_BYTES + COPIES * this.#deps.log.segmentBytes;
   }
 
   /** Takes space for a batch, if there is some and no other batch waits. Call `release` when it has ended. */
-  tryTake(batch: Uint8Array): boolean {
-    if (!this.canTake(batch)) return false;
-    this.take(batch.length);
+  tryReserve(batch: Uint8Array): boolean {
+    if (!this.canReserve(batch)) return false;
+    this.reserve(batch.length);
     return true;
   }
 
-  /** Whether `tryTake` would succeed. */
-  canTake(batch: Uint8Array): boolean {
+  /** Whether `tryReserve` would succeed. */
+  canReserve(batch: Uint8Array): boolean {
     return !this.#waiting.isHeld && this.#hasSpace(batch);
   }
 
-  /** Takes space without a check. Call it in the turn in which `canTake` returned true. */
-  take(bytes: number): void {
+  /** Takes space without a check. Call it in the turn in which `canReserve` returned true. */
+  reserve(bytes: number): void {
     this.#pendingBytes += bytes;
     this.#recentBytes += bytes;
   }
 
   /**
-   * Like `tryTake`, but waits for space and then calls `propose`. Batches wait in order. A small batch must not
+   * Like `tryReserve`, but waits for space and then calls `propose`. Batches wait in order. A small batch must not
    * overtake a larger one, because each was validated against the writes before it.
    *
    * @throws {KvsError} `DISK_FULL` (retryable, outcome none).
    */
-  async takeLater<T>(batch: Uint8Array, propose: () => Promise<T>): Promise<T> {
-    const untilMs = this.#deps.environment.clock.monotonicMs() + PATIENCE_MS;
+  async reserveLater<T>(batch: Uint8Array, propose: () => Promise<T>): Promise<T> {
+    const untilMs = this.#deps.environment.clock.monotonicMs() + WAIT_MS;
     const { proposed } = await this.#waiting.run(async () => {
       if (!this.#hasSpace(batch)) await this.#untilFits(batch, untilMs);
-      this.take(batch.length);
+      this.reserve(batch.length);
       return { proposed: propose() };
     });
     return proposed;
@@ -139,7 +139,8 @@ export class DiskSpace extends ManyFields {
   /** Releases the space of a write that has succeeded or failed. */
   release(bytes: number): void {
     this.#pendingBytes -= bytes;
-    if (this.#releases.length > 0) for (const resolve of this.#releases.splice(0)) resolve();
+    if (this.#releaseWaiters.length > 0)
+      for (const resolve of this.#releaseWaiters.splice(0)) resolve();
   }
 
   /** Whether there is space for entries from the leader. If not, they are dropped and the leader sends them again. */
@@ -150,7 +151,7 @@ export class DiskSpace extends ManyFields {
     const missing = log.missingBytes(bytes) + store().replicated.missingBytes(bytes);
     if (missing === 0) return true;
     // Refresh the figure of free space for later entries.
-    void this.#look();
+    void this.#refresh();
     return missing + MARGIN_BYTES <= this.#freeBytes || this.#refuseEntries();
   }
 
@@ -160,7 +161,7 @@ export class DiskSpace extends ManyFields {
 
   #refuseEntries(): false {
     this.#noteFull();
-    if (this.#mayClearUp) void this.#clearUp();
+    if (this.#mayTruncate) void this.#truncateLogs();
     return false;
   }
 
@@ -182,11 +183,11 @@ export class DiskSpace extends ManyFields {
     // Once another node leads, the write is sent there.
     while (node()?.role === "leader" && !(await this.#fits(batch))) {
       const restMs = untilMs - clock.monotonicMs();
-      if (restMs <= 0) throw this.#refusal();
+      if (restMs <= 0) throw this.#diskFullError();
       const pause = sleep(clock, restMs);
-      if (this.#pendingBytes > 0) await Promise.race([this.#released(), pause]);
-      else if (this.#mayClearUp) await Promise.race([this.#clearUp(), pause]);
-      else if (!(await this.#giveWay())) throw this.#refusal();
+      if (this.#pendingBytes > 0) await Promise.race([this.#untilRelease(), pause]);
+      else if (this.#mayTruncate) await Promise.race([this.#truncateLogs(), pause]);
+      else if (!(await this.#tryHandOver())) throw this.#diskFullError();
     }
   }
 
@@ -194,7 +195,7 @@ export class DiskSpace extends ManyFields {
     if (this.#awaitsUpgrade(batch)) return false;
     // A file allocated during the check is no longer missing, but its space may still be reported as free.
     const before = this.#missingFor(batch);
-    await this.#look();
+    await this.#refresh();
     const missing = Math.max(before, this.#missingFor(batch));
     const isUrgent = this.#deps.store().replicated.makesRoom(batch);
     const margin = isUrgent ? 0 : MARGIN_BYTES;
@@ -204,11 +205,11 @@ export class DiskSpace extends ManyFields {
   }
 
   /** Resolves when a write that is under way ends. */
-  #released(): Promise<void> {
-    return new Promise((resolve) => void this.#releases.push(resolve));
+  #untilRelease(): Promise<void> {
+    return new Promise((resolve) => void this.#releaseWaiters.push(resolve));
   }
 
-  #refusal(): KvsError {
+  #diskFullError(): KvsError {
     this.#noteFull();
     const { path } = this.#deps;
     const message =
@@ -228,27 +229,28 @@ export class DiskSpace extends ManyFields {
 
   /** Whether so much space is free that the exact need of a write does not have to be computed. */
   #isPlenty(bytes: number): boolean {
-    if (this.#deps.environment.clock.monotonicMs() - this.#lookedMs > LOOK_MS) void this.#look();
+    if (this.#deps.environment.clock.monotonicMs() - this.#refreshedMs > REFRESH_MS)
+      void this.#refresh();
     const taken = COPIES * (this.#recentBytes + this.#pendingBytes + bytes);
     return taken + this.#plentyBytes <= this.#freeBytes;
   }
 
   /** Checks free space anew: the result of a check in progress may be out of date. */
-  #look(): Promise<void> {
-    if (this.#looking === undefined) {
-      this.#looking = this.#ask().finally(() => (this.#looking = undefined));
-      return this.#looking;
+  #refresh(): Promise<void> {
+    if (this.#refreshing === undefined) {
+      this.#refreshing = this.#readFreeBytes().finally(() => (this.#refreshing = undefined));
+      return this.#refreshing;
     }
-    this.#nextLook ??= this.#looking.then(() => {
-      this.#nextLook = undefined;
-      return this.#look();
+    this.#nextRefresh ??= this.#refreshing.then(() => {
+      this.#nextRefresh = undefined;
+      return this.#refresh();
     });
-    return this.#nextLook;
+    return this.#nextRefresh;
   }
 
-  async #ask(): Promise<void> {
+  async #readFreeBytes(): Promise<void> {
     const { environment, path } = this.#deps;
-    this.#lookedMs = environment.clock.monotonicMs();
+    this.#refreshedMs = environment.clock.monotonicMs();
     this.#recentBytes = 0;
     try {
       this.#freeBytes = (await environment.disk.space(path)).freeBytes;
@@ -275,39 +277,39 @@ export class DiskSpace extends ManyFields {
     environment.trace.event("info", "server.cluster", message, { path });
   }
 
-  get #mayClearUp(): boolean {
+  get #mayTruncate(): boolean {
     const nowMs = this.#deps.environment.clock.monotonicMs();
-    return !this.#isClosed && (this.#clearing !== undefined || nowMs >= this.#clearUpMs);
+    return !this.#isClosed && (this.#truncating !== undefined || nowMs >= this.#nextTruncationMs);
   }
 
   /** Frees log segments that are no longer needed. Never rejects. */
-  #clearUp(): Promise<void> {
-    this.#clearing ??= this.#dropLog().finally(() => {
-      this.#clearing = undefined;
-      this.#clearUpMs = this.#deps.environment.clock.monotonicMs() + CLEAR_UP_MS;
+  #truncateLogs(): Promise<void> {
+    this.#truncating ??= this.#runTruncation().finally(() => {
+      this.#truncating = undefined;
+      this.#nextTruncationMs = this.#deps.environment.clock.monotonicMs() + TRUNCATE_PAUSE_MS;
     });
-    return this.#clearing;
+    return this.#truncating;
   }
 
   /**
-   * Tries to hand leadership to another node, at most once in `GIVE_WAY_MS`. Returns true if this node has stopped
+   * Tries to hand leadership to another node, at most once in `HAND_OVER_PAUSE_MS`. Returns true if this node has stopped
    * leading.
    */
-  async #giveWay(): Promise<boolean> {
+  async #tryHandOver(): Promise<boolean> {
     const nowMs = this.#deps.environment.clock.monotonicMs();
-    if (this.#isClosed || nowMs - this.#gaveWayMs < GIVE_WAY_MS) return false;
-    this.#gaveWayMs = nowMs;
+    if (this.#isClosed || nowMs - this.#handedOverMs < HAND_OVER_PAUSE_MS) return false;
+    this.#handedOverMs = nowMs;
     await this.#deps.handOver()?.catch(() => undefined); // nobody took it
     return this.#deps.node()?.role !== "leader";
   }
 
-  async #dropLog(): Promise<void> {
+  async #runTruncation(): Promise<void> {
     const { environment, store, log, node } = this.#deps;
     try {
       await store().checkpoint();
-      for (let cut = 0; cut < CUTS && !this.#isClosed; cut++) {
+      for (let round = 0; round < TRUNCATIONS && !this.#isClosed; round++) {
         node()?.shortenLog();
-        await sleep(environment.clock, CUT_MS);
+        await sleep(environment.clock, TRUNCATION_MS);
       }
       if (!this.#isClosed) await log.prune();
     } catch (error) {

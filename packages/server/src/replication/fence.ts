@@ -108,7 +108,7 @@ export class Fence {
 }
 
 /** `NOT_LEADER` without a hint, so that a client tries its other hosts. */
-export function fenced(): Error {
+export function fencedError(): Error {
   const message =
     "this cluster is fenced and refuses writes, because its standby is being promoted " +
     "or is now the primary; see kvsctl standby status";

@@ -9,7 +9,7 @@ import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./membership/roster.ts";
 
 /** Pause between two checks of the formats that members have reported. */
-const LOOK_MS = 20;
+const POLL_MS = 20;
 /** How long a member has to report its format: enough for many heartbeats and a slow disk. */
 const SILENT_MS = 10_000;
 
@@ -58,13 +58,13 @@ export class FormatGate {
    */
   readonly #silences = new Map<NodeId, Silence>();
   /** The refusal that was logged last. It is not logged again, because a busy application meets it with every write. */
-  #logged = "";
+  #lastLogged = "";
   #isClosed = false;
 
   constructor(deps: FormatGateDependencies) {
     this.#deps = deps;
     this.#newest = newestFormat(deps.environment.hooks);
-    this.#tell();
+    this.#reportFormats();
   }
 
   /**
@@ -75,13 +75,13 @@ export class FormatGate {
    */
   async raise(format: number): Promise<void> {
     if (format <= Math.max(this.#enabled, BASELINE_FORMAT)) return;
-    await this.#enabling.run(() => this.#turnOn(format));
+    await this.#enabling.run(() => this.#enable(format));
   }
 
   /** Begins to raise the cluster in the background, as far as all members are ready. The leader calls it periodically. */
   advance(): void {
     if (this.#isClosed || this.#enabled >= this.#newest) return;
-    if (this.#enabling.isHeld || !this.#mayRaiseUnasked) return;
+    if (this.#enabling.isHeld || !this.#mayRaiseInBackground) return;
     const { members } = this.#deps.roster;
     const known = members.map(({ id }) => this.#formatsOf(id, 0).newest);
     const format = Math.min(
@@ -89,7 +89,7 @@ export class FormatGate {
       ...this.#replicasBelow(this.#newest).map(({ newest }) => newest),
     );
     if (format <= this.#enabled) return;
-    this.#enabling.run(() => this.#turnOn(format)).catch(ignoreFailure); // the next call retries
+    this.#enabling.run(() => this.#enable(format)).catch(ignoreFailure); // the next call retries
   }
 
   /**
@@ -101,8 +101,9 @@ export class FormatGate {
   async raiseIfAlone(): Promise<void> {
     const { node, roster } = this.#deps;
     const isAlone = roster.members.length === 1 && node.core.state.isSoleVoter;
-    this.#tell();
-    if (!isAlone || !this.#mayRaiseUnasked || this.#unreadyFor(this.#newest).length > 0) return;
+    this.#reportFormats();
+    if (!isAlone || !this.#mayRaiseInBackground || this.#unreadyFor(this.#newest).length > 0)
+      return;
     try {
       await this.#raiseOwn(this.#newest);
     } catch (error) {
@@ -116,16 +117,16 @@ export class FormatGate {
   }
 
   /** A raise would abort a backup that is running, and could stop the standby for which the cluster is fenced. */
-  get #mayRaiseUnasked(): boolean {
+  get #mayRaiseInBackground(): boolean {
     const { environment, fence, state } = this.#deps;
     return !isOnlyReading(environment) && !state.store.isBeingCopied && !fence.isRaised;
   }
 
-  async #turnOn(format: number): Promise<void> {
+  async #enable(format: number): Promise<void> {
     this.#enabled = Math.max(this.#enabled, await this.#deps.book.format());
     if (format <= this.#enabled) return;
     const old = this.#replicasBelow(format);
-    if (old.length > 0) throw this.#refuse(format, old);
+    if (old.length > 0) throw this.#logRefusal(format, old);
     await this.#untilAll(format, ({ newest }) => newest);
     await this.#raiseOwn(format);
     await this.#untilAll(format, ({ current }) => current);
@@ -137,7 +138,7 @@ export class FormatGate {
     await book.change(async (change) => {
       const { members } = await change.members();
       const missing = this.#membersBelow(format, members, ({ current }) => current);
-      if (missing.length > 0) throw this.#refuse(format, missing); // members that were invited meanwhile
+      if (missing.length > 0) throw this.#logRefusal(format, missing); // members that were invited meanwhile
       await change.setFormat(format);
     });
     this.#enabled = Math.max(this.#enabled, format);
@@ -151,23 +152,23 @@ export class FormatGate {
     const { node, state } = this.#deps;
     const { leaderFormat, role } = node.core.state;
     const format = role !== "leader" && leaderFormat <= this.#newest ? leaderFormat : 0;
-    this.#tell();
+    this.#reportFormats();
     if (format > state.store.format || state.isRaiseUnfinished) await this.#raiseOwn(format);
   }
 
   async #raiseOwn(format: number): Promise<void> {
     await this.#deps.state.raiseFormat(format);
-    this.#tell();
+    this.#reportFormats();
   }
 
   /** The store's header is raised last, so its format is the one that this node confirms. */
-  #tell(): void {
+  #reportFormats(): void {
     const { node, state } = this.#deps;
     node.tellFormats({ newest: state.readers.commonFormat, current: state.store.format });
   }
 
   /** Waits until every member has reported a format that is new enough. */
-  async #untilAll(format: number, tell: (formats: Formats) => number): Promise<void> {
+  async #untilAll(format: number, pick: (formats: Formats) => number): Promise<void> {
     const { environment, node, roster } = this.#deps;
     const { clock } = environment;
     const { term } = node.core;
@@ -178,15 +179,15 @@ export class FormatGate {
     for (;;) {
       if (this.#isClosed || node.role !== "leader" || node.core.term !== term)
         throw notLeader(roster.hint(node.leader));
-      const missing = this.#membersBelow(format, roster.members, tell, since);
+      const missing = this.#membersBelow(format, roster.members, pick, since);
       if (missing.length === 0) return;
       const isOld = missing.some((member) => isTooOld(member, format));
       const nowMs = clock.monotonicMs();
-      if (isOld || nowMs - startMs > SILENT_MS) throw this.#refuse(format, missing);
+      if (isOld || nowMs - startMs > SILENT_MS) throw this.#logRefusal(format, missing);
       const wait = { term, round: since, sinceMs: startMs };
       const silent = missing.filter(({ id }) => nowMs - this.#silentSinceMs(id, wait) > SILENT_MS);
-      if (silent.length > 0) throw this.#refuse(format, silent);
-      await sleep(clock, LOOK_MS);
+      if (silent.length > 0) throw this.#logRefusal(format, silent);
+      await sleep(clock, POLL_MS);
     }
   }
 
@@ -203,10 +204,10 @@ export class FormatGate {
     return lasts ? earlier.sinceMs : wait.sinceMs;
   }
 
-  #refuse(format: number, missing: readonly MissingMember[]): Error {
-    const error = refused(format, missing);
-    if (error.message !== this.#logged) {
-      const fields = { format, reason: (this.#logged = error.message) };
+  #logRefusal(format: number, missing: readonly MissingMember[]): Error {
+    const error = clusterVersionError(format, missing);
+    if (error.message !== this.#lastLogged) {
+      const fields = { format, reason: (this.#lastLogged = error.message) };
       this.#deps.environment.trace.event(
         "warn",
         "server.cluster",
@@ -233,7 +234,7 @@ export class FormatGate {
   #membersBelow(
     format: number,
     members: readonly NodeRecord[],
-    tell: (formats: Formats) => number,
+    pick: (formats: Formats) => number,
     since = 0,
   ): MissingMember[] {
     const { node, roster } = this.#deps;
@@ -241,7 +242,7 @@ export class FormatGate {
     const missing: MissingMember[] = [];
     for (const id of ids) {
       const formats = this.#formatsOf(id, since);
-      if (tell(formats) >= format) continue;
+      if (pick(formats) >= format) continue;
       missing.push({ id, name: roster.node(id)?.name ?? `node ${id}`, newest: formats.newest });
     }
     return missing;
@@ -283,7 +284,7 @@ function isTooOld({ newest }: MissingMember, format: number): boolean {
   return newest > 0 && newest < format;
 }
 
-function refused(format: number, missing: readonly MissingMember[]): Error {
+function clusterVersionError(format: number, missing: readonly MissingMember[]): Error {
   const old = missing.filter((member) => isTooOld(member, format));
   const names = (old.length > 0 ? old : missing).map(({ name }) => name).join(", ");
   const message =

@@ -16,7 +16,7 @@ export interface GetRoundsDependencies {
   /** The index that the state has applied; `undefined` while it lacks entries that are known to be committed. */
   readonly currentIndex: () => number | undefined;
   /** Translates what a get throws. */
-  readonly explain: (error: unknown) => unknown;
+  readonly translateError: (error: unknown) => unknown;
 }
 
 interface WaitingGet {
@@ -109,12 +109,12 @@ export class GetRounds {
       const found = get();
       return found instanceof Promise ? found.catch(this.#rethrow) : found;
     } catch (error) {
-      return Promise.reject(this.#deps.explain(error));
+      return Promise.reject(this.#deps.translateError(error));
     }
   }
 
   readonly #rethrow = (error: unknown): never => {
-    throw this.#deps.explain(error);
+    throw this.#deps.translateError(error);
   };
 
   #end(round: Round): void {

@@ -5,7 +5,7 @@ import { type NodeId, type RaftNode, type Term } from "@kvs/raft";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence } from "./fence.ts";
 import { RaftCommitLog } from "./raft-commit-log.ts";
-import { leadershipMoved } from "./replication-error.ts";
+import { leaderChangedError } from "./replication-error.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
 /** Pause after a failed attempt to take over. */
@@ -46,14 +46,14 @@ interface LeaderTerm {
 export class Leadership {
   readonly #deps: LeadershipDependencies;
   #leading: LeaderTerm | undefined;
-  readonly #ending = new Set<Promise<void>>();
+  readonly #closingEngines = new Set<Promise<void>>();
   readonly #listeners = new Set<() => void>();
-  #waiting: PromiseWithResolvers<void>[] = [];
+  #readyWaiters: PromiseWithResolvers<void>[] = [];
   #isClosed = false;
 
   constructor(deps: LeadershipDependencies) {
     this.#deps = deps;
-    deps.fence.onChange = () => this.#tell();
+    deps.fence.onChange = () => this.#notify();
   }
 
   /** The engine for writes; `undefined` while this node does not lead, or does not lead yet. */
@@ -75,8 +75,8 @@ export class Leadership {
   /** Hands leadership over, if there is a node to take it. @throws {KvsError} as `RaftNode.transferLeadership`. */
   async transfer(to: NodeId | undefined): Promise<void> {
     if (to === undefined) return;
-    this.#tell();
-    await this.#deps.node.transferLeadership(to).finally(() => this.#tell());
+    this.#notify();
+    await this.#deps.node.transferLeadership(to).finally(() => this.#notify());
   }
 
   /** The commit log of the current term. @throws {KvsError} `NOT_LEADER`. */
@@ -88,16 +88,16 @@ export class Leadership {
   }
 
   /** Call it when the role or term has changed. */
-  look(): void {
+  followRole(): void {
     const { node } = this.#deps;
     const { role } = node;
     const { term } = node.core;
     if (this.#leading !== undefined && (role !== "leader" || this.#leading.term !== term))
-      this.#end();
+      this.#endTerm();
     if (role !== "leader" || this.#leading !== undefined || this.#isClosed || node.isWithdrawn)
       return;
     this.#leading = { term, engine: undefined, log: undefined };
-    void this.#begin(this.#leading);
+    void this.#beginTerm(this.#leading);
   }
 
   /** Calls `listener` when `takesWrites` may have changed, until the returned function is called. */
@@ -110,24 +110,24 @@ export class Leadership {
   async untilReady(): Promise<void> {
     if (this.engine !== undefined) return;
     const ready = Promise.withResolvers<void>();
-    this.#waiting.push(ready);
+    this.#readyWaiters.push(ready);
     await ready.promise;
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    if (this.#leading !== undefined) this.#end();
-    await Promise.all(this.#ending);
+    if (this.#leading !== undefined) this.#endTerm();
+    await Promise.all(this.#closingEngines);
   }
 
-  async #begin(leading: LeaderTerm): Promise<void> {
+  async #beginTerm(leading: LeaderTerm): Promise<void> {
     const { environment } = this.#deps;
     while (this.#leading === leading) {
       try {
         const log = await this.#openLog(leading.term);
         const engine = await this.#openEngine(log);
         if (this.#leading !== leading) {
-          await engine.close(leadershipMoved());
+          await engine.close(leaderChangedError());
           return;
         }
         leading.engine = engine;
@@ -135,8 +135,8 @@ export class Leadership {
         environment.trace.event("info", "server.cluster", "this node is now the leader", {
           term: leading.term,
         });
-        for (const ready of this.#waiting.splice(0)) ready.resolve();
-        this.#tell();
+        for (const ready of this.#readyWaiters.splice(0)) ready.resolve();
+        this.#notify();
       } catch (error) {
         if (!isKvsError(error)) throw error;
         if (this.#leading === leading && !error.retryable) return this.#stopReplica(error);
@@ -150,7 +150,7 @@ export class Leadership {
   #stopReplica(error: KvsError): void {
     const { node } = this.#deps;
     if (!this.#deps.stall(error)) node.fail(error);
-    for (const ready of this.#waiting.splice(0)) ready.reject(node.failure ?? error);
+    for (const ready of this.#readyWaiters.splice(0)) ready.reject(node.failure ?? error);
   }
 
   async #openLog(term: Term): Promise<RaftCommitLog> {
@@ -176,26 +176,26 @@ export class Leadership {
     try {
       await prepare(engine);
     } catch (error) {
-      await engine.close(leadershipMoved());
+      await engine.close(leaderChangedError());
       throw error;
     }
     return engine;
   }
 
   /** Calls the listeners at the end of the turn, because the role changes in the middle of a step of Raft. */
-  #tell(): void {
+  #notify(): void {
     for (const listener of this.#listeners) this.#deps.environment.clock.defer(listener);
   }
 
-  #end(): void {
+  #endTerm(): void {
     const { engine, term } = this.#leading!;
     this.#leading = undefined;
     const { trace } = this.#deps.environment;
     trace.event("info", "server.cluster", "this node is no longer the leader", { term });
     if (engine === undefined) return;
-    this.#tell();
-    const ended = engine.close(leadershipMoved()).catch(() => undefined);
-    this.#ending.add(ended);
-    void ended.then(() => this.#ending.delete(ended));
+    this.#notify();
+    const ended = engine.close(leaderChangedError()).catch(() => undefined);
+    this.#closingEngines.add(ended);
+    void ended.then(() => this.#closingEngines.delete(ended));
   }
 }

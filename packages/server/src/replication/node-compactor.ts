@@ -33,7 +33,7 @@ const KEPT_SHARE = 1 / 4;
 /** Two marks are at least this share of `logBytesMax` apart, which bounds their number. */
 const MARK_SHARE = 1 / 64;
 /** The pause between two checks of whether a truncation has been written. */
-const CUT_MS = 10;
+const TRUNCATION_POLL_MS = 10;
 
 export interface NodeCompactorDependencies {
   readonly environment: Environment;
@@ -77,7 +77,7 @@ export class NodeCompactor {
     this.#deps = deps;
     this.#logBytesMax = deps.logBytesMax ?? LOG_BYTES_MAX_DEFAULT;
     this.#idleLog = new IdleLog(deps.environment.clock);
-    void this.#look();
+    void this.#poll();
   }
 
   /** Compacts the files of this node. A leader first asks the other nodes to do the same. @throws {KvsError} as `Store.compact`. */
@@ -119,18 +119,18 @@ export class NodeCompactor {
     });
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { clock } = this.#deps.environment;
-    await this.#tracing(async () => {
-      this.#cutLongLog();
-      await this.#followRequest();
+    await this.#warnOnFailure(async () => {
+      this.#truncateLongLog();
+      await this.#compactIfRequested();
       if (!this.#jobs.isHeld) await this.#jobs.run(() => this.#shrinkIdleLog());
     });
     if (this.#isClosed || this.#deps.node.isStopped) return;
-    this.#timer = scheduleUpkeep(clock, RECLAIM_LOOK_MS, () => void this.#look());
+    this.#timer = scheduleUpkeep(clock, RECLAIM_LOOK_MS, () => void this.#poll());
   }
 
-  async #tracing(work: () => Promise<unknown>): Promise<void> {
+  async #warnOnFailure(work: () => Promise<unknown>): Promise<void> {
     try {
       await work();
     } catch (error) {
@@ -150,7 +150,7 @@ export class NodeCompactor {
    * Handles case 1. A truncation stops at the point of the saved session table, and starts a new save. So it may take
    * the next check to finish the job.
    */
-  #cutLongLog(): void {
+  #truncateLongLog(): void {
     const { node, log, groupLog } = this.#deps;
     const { head, end } = log.extent;
     const marks = (this.#marks = this.#marks.filter(({ index }) => index > groupLog.baseIndex));
@@ -162,14 +162,14 @@ export class NodeCompactor {
     if (last !== undefined) node.shortenLog(last.index);
   }
 
-  async #followRequest(): Promise<void> {
+  async #compactIfRequested(): Promise<void> {
     const { book, roster } = this.#deps;
     if (roster.members.length === 1 && this.#requestVersion !== undefined) return;
     const request = await book.compactionRequest();
     const isNew =
       this.#requestVersion !== undefined && (request?.version ?? 0) > this.#requestVersion;
     this.#requestVersion = request?.version ?? 0;
-    if (isNew && request?.value !== roster.self) void this.#tracing(() => this.#compactOwn());
+    if (isNew && request?.value !== roster.self) void this.#warnOnFailure(() => this.#compactOwn());
   }
 
   async #shrinkIdleLog(): Promise<void> {
@@ -190,13 +190,13 @@ export class NodeCompactor {
     await state.store.checkpoint();
     // A truncation stops at the saved session table. The first round may find an older save in progress, the second
     // then starts a current one, and the third truncates up to it.
-    for (let cut = 0; cut < 3; cut++) {
+    for (let round = 0; round < 3; round++) {
       await machine.untilSessionsSaved();
       node.shortenLog();
     }
     const { baseIndex } = node.core.state.log;
     while (groupLog.baseIndex < baseIndex && !node.isStopped)
-      await sleep(environment.clock, CUT_MS);
+      await sleep(environment.clock, TRUNCATION_POLL_MS);
     if (!this.#isClosed) await log.shrink(preferredSegmentBytes(state.store.stats().dataBytes));
   }
 }

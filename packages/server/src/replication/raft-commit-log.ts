@@ -11,8 +11,8 @@ import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol/in
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
-import { type Fence, fenced } from "./fence.ts";
-import { PassedWrites } from "./sessions/no-effect-writes.ts";
+import { type Fence, fencedError } from "./fence.ts";
+import { NoEffectWrites } from "./sessions/no-effect-writes.ts";
 import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./sessions/write-claims.ts";
@@ -44,7 +44,7 @@ export interface RaftCommitLogDependencies {
 export class RaftCommitLog implements ReplicatedCommitLog {
   readonly appliesBeforeSync = false;
   readonly claims: WriteClaims;
-  readonly passed: PassedWrites;
+  readonly noEffectWrites: NoEffectWrites;
   readonly #deps: RaftCommitLogDependencies;
   readonly #encoder = new CommandEncoder();
   /**
@@ -52,46 +52,46 @@ export class RaftCommitLog implements ReplicatedCommitLog {
    * other node assigns any in this term. The clock continues from the previous leader's even if that one was ahead,
    * because values expire by this time.
    */
-  readonly #time: HybridClock;
+  readonly #hybridClock: HybridClock;
   /** Settles when all proposals so far are decided. The next proposal clears it. */
   #barrier: Promise<unknown> | undefined;
 
   constructor(deps: RaftCommitLogDependencies) {
     const { clock, machine } = deps;
     this.#deps = deps;
-    this.#time = new HybridClock(clock, machine.nowTs, machine.keepsHistory);
+    this.#hybridClock = new HybridClock(clock, machine.nowTs, machine.keepsHistory);
     this.claims = new WriteClaims(machine.sessions);
-    this.passed = new PassedWrites(clock, {
-      isUndecided: (write) => this.claims.isUndecided(write),
+    this.noEffectWrites = new NoEffectWrites(clock, {
+      canPropose: (write) => this.claims.canPropose(write),
       hasLater: (write) => this.claims.hasLater(write),
-      close: (write) => this.#closePassed(write),
+      cancel: (write) => this.#cancelInBackground(write),
     });
   }
 
   get waitsForSpace(): boolean {
-    return this.#deps.diskSpace.isAwaited;
+    return this.#deps.diskSpace.hasWaiters;
   }
 
   nowMs(): number {
-    return this.#time.nowMs();
+    return this.#hybridClock.nowMs();
   }
 
   /** A commit fails also with `DISK_FULL` (retryable, nothing happened), and a numbered one as `WriteClaims.claim` throws. */
   append(commit: Commit): void {
     const { diskSpace } = this.#deps;
-    if (diskSpace.tryTake(commit.batch)) return this.#submit(commit);
+    if (diskSpace.tryReserve(commit.batch)) return this.#submit(commit);
     diskSpace
-      .takeLater(commit.batch, async () => this.#submit(commit))
+      .reserveLater(commit.batch, async () => this.#submit(commit))
       .catch((error: unknown) => commit.listener.onFailed(error));
   }
 
   acceptsBlind(batch: Uint8Array, write?: NumberedWrite): boolean {
-    if (write !== undefined && this.passed.has(write)) return false;
-    return this.#deps.diskSpace.canTake(batch);
+    if (write !== undefined && this.noEffectWrites.has(write)) return false;
+    return this.#deps.diskSpace.canReserve(batch);
   }
 
   appendBlind(commit: Commit): void {
-    this.#deps.diskSpace.take(commit.batch.length);
+    this.#deps.diskSpace.reserve(commit.batch.length);
     this.#submit(commit);
   }
 
@@ -100,11 +100,11 @@ export class RaftCommitLog implements ReplicatedCommitLog {
   }
 
   admit(write: NumberedWrite, lockKeys: readonly string[]): void {
-    this.passed.admit(write, lockKeys);
+    this.noEffectWrites.admit(write, lockKeys);
   }
 
   passOver(write: NumberedWrite, lockKeys: readonly string[], isRefused: boolean): void {
-    this.passed.pass(write, lockKeys, isRefused);
+    this.noEffectWrites.passOver(write, lockKeys, isRefused);
   }
 
   /** There is nothing to sync, because the store gets a batch only after a majority has synced it. */
@@ -119,9 +119,9 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     let timestamp: Timestamp;
     try {
       if (number !== undefined && !fence.isRaised)
-        this.passed.overtake(number, commit.keys.lockKeys);
-      timestamp = this.#next();
-      if (fence.isRaised && !fence.admits(batch)) throw fenced();
+        this.noEffectWrites.overtake(number, commit.keys.lockKeys);
+      timestamp = this.#nextTimestamp();
+      if (fence.isRaised && !fence.admits(batch)) throw fencedError();
       if (number !== undefined) this.claims.claim(number, timestamp);
     } catch (error) {
       diskSpace.release(batch.length);
@@ -149,42 +149,45 @@ export class RaftCommitLog implements ReplicatedCommitLog {
    */
   async openSession(owner?: number): Promise<number> {
     const count = this.#deps.timelineCount();
-    let timestamp = this.#next();
-    if (count > 0) while ((timestamp - count) % SESSION_ID_STRIDE !== 0) timestamp = this.#next();
+    let timestamp = this.#nextTimestamp();
+    if (count > 0)
+      while ((timestamp - count) % SESSION_ID_STRIDE !== 0) timestamp = this.#nextTimestamp();
     const number = { session: owner ?? timestamp, sequence: 0, floor: 0 };
     await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, number));
     return timestamp;
   }
 
   /** Prevents any further copy of a write from being executed, which makes its outcome final. */
-  async close(write: NumberedWrite): Promise<void> {
-    const timestamp = this.#next();
-    this.claims.close(write, timestamp);
+  async cancel(write: NumberedWrite): Promise<void> {
+    const timestamp = this.#nextTimestamp();
+    this.claims.cancel(write, timestamp);
     this.#barrier = undefined;
     await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, write));
   }
 
   /** Closes a write in the background. If Raft refuses the command, the next write of the session closes it instead. */
-  #closePassed(write: NumberedWrite): void {
-    this.close(write).catch((error: unknown) => {
+  #cancelInBackground(write: NumberedWrite): void {
+    this.cancel(write).catch((error: unknown) => {
       if (!isKvsError(error)) throw error;
       if (error.outcome !== "none") return;
       this.claims.release(write);
-      if (this.claims.isUndecided(write)) this.passed.closeWithNext(write);
+      if (this.claims.canPropose(write)) this.noEffectWrites.cancelBeforeNext(write);
     });
   }
 
   /** Waits until all earlier proposals are decided. */
-  async settle(): Promise<void> {
+  async untilDecided(): Promise<void> {
     const { term } = this.#deps;
-    this.#barrier ??= this.#send(this.#encoder.encode({ term, timestamp: this.#next() }, NO_BATCH));
+    this.#barrier ??= this.#send(
+      this.#encoder.encode({ term, timestamp: this.#nextTimestamp() }, NO_BATCH),
+    );
     await this.#barrier;
   }
 
-  #next(): Timestamp {
+  #nextTimestamp(): Timestamp {
     const { node, term, leader } = this.#deps;
     if (node.role !== "leader" || node.core.term !== term) throw notLeader(leader());
-    return this.#time.next();
+    return this.#hybridClock.next();
   }
 
   async #send(command: Uint8Array): Promise<void> {
@@ -229,7 +232,7 @@ class Submission implements Submitter<CommandResult> {
     if (term !== this.#deps.term) return false; // it will be refused
     this.span?.end();
     if (!this.#listener.onCommitted(this.#timestamp)) return false;
-    this.#deps.machine.answeredTs = this.#timestamp;
+    this.#deps.machine.acknowledgedTs = this.#timestamp;
     return true;
   }
 
@@ -247,8 +250,8 @@ class Submission implements Submitter<CommandResult> {
     const { diskSpace, leader } = this.#deps;
     this.span?.end(error);
     diskSpace.release(this.#bytes);
-    const isOver = isKvsError(error) && error.outcome === "none";
-    if (this.#write !== undefined && isOver) this.#claims.release(this.#write);
+    const hadNoEffect = isKvsError(error) && error.outcome === "none";
+    if (this.#write !== undefined && hadNoEffect) this.#claims.release(this.#write);
     this.#listener.onFailed(toClientError(error, leader()));
   }
 }

@@ -1,7 +1,7 @@
 import { type Clock, sleep } from "@kvs/env";
 
 /** About how many questions the leader gets in a millisecond, from all followers together. */
-const QUESTIONS_PER_MS = 4;
+const REQUESTS_PER_MS = 4;
 
 /**
  * Paces a follower's requests to its leader for a read index, here called questions. If each node asked once in every
@@ -15,34 +15,34 @@ const QUESTIONS_PER_MS = 4;
  * Among a hundred busy nodes, a read waits up to 24 ms for its question. Leases for followers would spare the question, but
  * they trust clocks, and every write would have to wait for every holder of a lease.
  */
-export class PacedQuestions {
+export class ReadIndexPacer {
   readonly #clock: Clock;
-  readonly #ask: () => Promise<unknown>;
+  readonly #send: () => Promise<unknown>;
   /** The question that is not asked yet. */
   #next: Promise<void> | undefined;
-  #open: Promise<unknown> | undefined;
-  #askedMs = -Infinity;
+  #inFlight: Promise<unknown> | undefined;
+  #sentMs = -Infinity;
 
-  constructor(clock: Clock, ask: () => Promise<unknown>) {
+  constructor(clock: Clock, send: () => Promise<unknown>) {
     this.#clock = clock;
-    this.#ask = ask;
+    this.#send = send;
   }
 
   /** Resolves when the next question is answered. */
   join(followerCount: number): Promise<void> {
-    return (this.#next ??= this.#askSoon(Math.floor(followerCount / QUESTIONS_PER_MS)));
+    return (this.#next ??= this.#sendNext(Math.floor(followerCount / REQUESTS_PER_MS)));
   }
 
-  async #askSoon(pauseMs: number): Promise<void> {
+  async #sendNext(pauseMs: number): Promise<void> {
     try {
-      await this.#open;
-      const waitMs = this.#askedMs + pauseMs - this.#clock.monotonicMs();
+      await this.#inFlight;
+      const waitMs = this.#sentMs + pauseMs - this.#clock.monotonicMs();
       if (waitMs > 0) await sleep(this.#clock, waitMs);
     } finally {
       this.#next = undefined;
     }
-    this.#askedMs = this.#clock.monotonicMs();
-    this.#open = this.#ask().finally(() => (this.#open = undefined));
-    await this.#open;
+    this.#sentMs = this.#clock.monotonicMs();
+    this.#inFlight = this.#send().finally(() => (this.#inFlight = undefined));
+    await this.#inFlight;
   }
 }

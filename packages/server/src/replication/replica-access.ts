@@ -14,17 +14,17 @@ import {
 import { type RaftNode, readByLease } from "@kvs/raft";
 import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { type DiskSpace } from "./disk-space.ts";
-import { type Fence, fenced } from "./fence.ts";
+import { type Fence, fencedError } from "./fence.ts";
 import { type PeerGate } from "./membership/founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
 import { Leadership } from "./leadership.ts";
 import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
-import { PacedQuestions } from "./read-index-pacer.ts";
+import { ReadIndexPacer } from "./read-index-pacer.ts";
 import {
-  type NumberingLog,
-  type WriteAnswers,
+  type SessionLog,
+  type ResultRules,
   failWrite,
-  repeatWrite,
+  executeRetry,
 } from "./sessions/execute-retry.ts";
 import { type Replica } from "./replica.ts";
 import { type ReplicaState } from "./replica-state.ts";
@@ -79,13 +79,13 @@ export class ReplicaAccess implements LocalReplica, Replica {
    */
   raiseFormat: (format: number) => Promise<void> = () => Promise.reject(notLeader(undefined));
   readonly #deps: ReplicaAccessDependencies;
-  readonly #questions: PacedQuestions;
+  readonly #pacer: ReadIndexPacer;
   readonly #gets: GetRounds;
   #confirming: Promise<number> | undefined;
   /** The replica has every write that was acknowledged before this time. */
   #confirmed = { monotonicMs: -Infinity, wallMs: -Infinity };
   /** Callbacks that reject the waiting reads, unless this node leads. */
-  readonly #waiting = new Set<() => void>();
+  readonly #redirects = new Set<() => void>();
   #isRetired = false;
   #contactTimer: Timer | undefined;
   #reader: DatabaseEngine;
@@ -94,12 +94,12 @@ export class ReplicaAccess implements LocalReplica, Replica {
     this.#deps = deps;
     this.#reader = reader;
     const { environment, node, machine, diskSpace, state, timelines } = deps;
-    this.#questions = new PacedQuestions(environment.clock, () => this.#readIndex());
+    this.#pacer = new ReadIndexPacer(environment.clock, () => this.#readIndex());
     this.#gets = new GetRounds({
       budget: TurnBudget.of(environment.clock),
       currentIndex: () =>
         node.appliedIndex < node.core.commitIndex ? undefined : node.appliedIndex,
-      explain: (error) => this.explain(error),
+      translateError: (error) => this.translateError(error),
     });
     this.leadership = new Leadership({
       environment,
@@ -109,22 +109,22 @@ export class ReplicaAccess implements LocalReplica, Replica {
       fence: deps.fence,
       timelineCount: () => timelines.history.length,
       engineParts: async () => {
-        await timelines.noteFork();
+        await timelines.recordFork();
         return {
           ...(await partsOf(deps)),
           raiseFormat: (format) => this.raiseFormat(format),
           unloggedDatabase: CLUSTER_DATABASE,
-          timeline: timelines.ofStore(() => this.leadership.engine),
+          timeline: timelines.forEngine(() => this.leadership.engine),
           acrossPeers: deps.acrossPeers,
         };
       },
-      prepare: (engine) => timelines.commitNoted(engine),
-      leader: () => this.#hint,
+      prepare: (engine) => timelines.commitRecorded(engine),
+      leader: () => this.#leaderHint,
       stall: (error) => state.condition.stall(error),
     });
     this.condition = state.condition;
-    state.condition.onChange(() => this.leadership.look());
-    state.onReplaced(() => this.#readAgain());
+    state.condition.onChange(() => this.leadership.followRole());
+    state.onReplaced(() => this.#reopenReader());
     this.#keepContact();
   }
 
@@ -143,13 +143,13 @@ export class ReplicaAccess implements LocalReplica, Replica {
   }
 
   /** The version that a client must demand of later reads, so that they see all that it has learnt here. */
-  get toldVersion(): Timestamp {
-    return Math.max(this.version, this.#deps.machine.answeredTs);
+  get reportedVersion(): Timestamp {
+    return Math.max(this.version, this.#deps.machine.acknowledgedTs);
   }
 
   /** Whether this node has acknowledged a put that it has not applied yet. `confirm` waits for it. */
-  get isBehindAnswers(): boolean {
-    return this.version < this.#deps.machine.answeredTs;
+  get hasUnappliedAcks(): boolean {
+    return this.version < this.#deps.machine.acknowledgedTs;
   }
 
   /** Whether this node has had all acknowledged writes at some moment since it started. */
@@ -196,7 +196,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
    */
   isFresh(freshness: Freshness | undefined): boolean {
     if (!this.#deps.gate.isOpen) return false;
-    if (this.#isAlone) return !this.isBehindAnswers;
+    if (this.#isAlone) return !this.hasUnappliedAcks;
     if (freshness === undefined || this.version < freshness.minVersion) return false;
     const { maxStalenessMs } = freshness;
     if (maxStalenessMs === Infinity) return true;
@@ -216,7 +216,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
   confirm(freshness?: Freshness): Promise<void> {
     if (this.isFresh(freshness)) return Promise.resolve();
     const { node, roster } = this.#deps;
-    if (node.role !== "leader") return this.#questions.join(roster.members.length - 1);
+    if (node.role !== "leader") return this.#pacer.join(roster.members.length - 1);
     return this.#confirmAsLeader().then(() => undefined);
   }
 
@@ -226,7 +226,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
    */
   async confirmBehindFence(): Promise<void> {
     await this.#catchUp().catch((error: unknown) => {
-      throw this.explain(error);
+      throw this.translateError(error);
     });
   }
 
@@ -257,21 +257,21 @@ export class ReplicaAccess implements LocalReplica, Replica {
    * Like `read`, for a body that can run twice: it runs at once while this node holds the lease, and again if the lease
    * expired meanwhile.
    */
-  readShortly<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
+  readWithLease<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
     const { node, environment } = this.#deps;
     const { lease } = node.core.state.settings;
     if (lease === undefined || freshness !== undefined) return this.read(freshness, body);
     const unlessFenced = (): T | Promise<T> => {
-      if (this.#deps.fence.isRaised) throw fenced();
+      if (this.#deps.fence.isRaised) throw fencedError();
       return body();
     };
     return readByLease(environment, node, unlessFenced).catch((error: unknown) => {
-      throw this.explain(error);
+      throw this.translateError(error);
     });
   }
 
   /**
-   * Like `readShortly`, for a get on a node that is not fresh. A leader without a lease reads ahead, as `GetRounds`
+   * Like `readWithLease`, for a get on a node that is not fresh. A leader without a lease reads ahead, as `GetRounds`
    * explains.
    */
   get(freshness: Freshness | undefined, get: Get): Promise<RawEntry | undefined> {
@@ -279,7 +279,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     const asksQuorum = node.role === "leader" && node.core.state.settings.lease === undefined;
     return asksQuorum
       ? this.#gets.add(this.#confirmAsLeader(), get)
-      : this.readShortly(freshness, get);
+      : this.readWithLease(freshness, get);
   }
 
   /** Reads from the engine once it is new enough. @throws {KvsError} as `confirm`, and `body`. */
@@ -289,7 +289,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
       const found = body();
       return found instanceof Promise ? await found : found;
     } catch (error) {
-      throw this.explain(error);
+      throw this.translateError(error);
     }
   }
 
@@ -300,29 +300,29 @@ export class ReplicaAccess implements LocalReplica, Replica {
    * @param body Uses `engine` in the turn in which it is called.
    * @param write Its number, if it may be asked for again.
    */
-  write<T>(body: () => Promise<T>, answers: WriteAnswers<T>, write?: NumberedWrite): Promise<T> {
-    const { isProof, recall } = answers;
+  write<T>(body: () => Promise<T>, rules: ResultRules<T>, write?: NumberedWrite): Promise<T> {
+    const { isProof, recall } = rules;
     const { engine } = this.leadership;
     let answered: Promise<T>;
-    let log: NumberingLog;
+    let log: SessionLog;
     try {
       log = this.leadership.require();
       const isRepeated = write?.isRepeated === true && recall !== undefined;
-      answered = isRepeated ? repeatWrite(log, write, body, { isProof, recall }) : body();
+      answered = isRepeated ? executeRetry(log, write, body, { isProof, recall }) : body();
     } catch (error) {
-      return this.#refused(error, engine);
+      return this.#rejectWrite(error, engine);
     }
     return answered.then(
       (answer) => {
         if (isProof(answer)) return answer;
-        if (write !== undefined) log.passed.end(write);
+        if (write !== undefined) log.noEffectWrites.end(write);
         // A request without `recall` may have taken effect even though its answer proves nothing. So it does not fail
         // when another node leads, because the client would then repeat it there.
         return (recall ? this.#confirmLeading(engine) : this.confirm()).then(() => answer);
       },
       (error: unknown) =>
         (write === undefined ? Promise.reject(error) : failWrite(log, write, error)).catch(
-          (told: unknown) => this.#refused(told, engine),
+          (failure: unknown) => this.#rejectWrite(failure, engine),
         ),
     );
   }
@@ -334,18 +334,18 @@ export class ReplicaAccess implements LocalReplica, Replica {
   retire(): void {
     if (this.leadership.engine !== undefined) return;
     this.#isRetired = true;
-    for (const leave of this.#waiting) leave();
+    for (const redirect of this.#redirects) redirect();
   }
 
   /** Translates an error for the client. */
-  explain(error: unknown): unknown {
-    this.condition.note(error);
-    return toClientError(error, this.#hint);
+  translateError(error: unknown): unknown {
+    this.condition.noteDamage(error);
+    return toClientError(error, this.#leaderHint);
   }
 
   /** The error with which a withdrawn node sends a client to the leader. */
-  withdrawal(): Error {
-    return this.condition.refusal(this.#hint);
+  withdrawnError(): Error {
+    return this.condition.refusal(this.#leaderHint);
   }
 
   async close(): Promise<void> {
@@ -369,9 +369,9 @@ export class ReplicaAccess implements LocalReplica, Replica {
   #keepContact(): void {
     const { environment, node, roster } = this.#deps;
     this.#contactTimer = environment.clock.schedule(CONTACT_MS, () => {
-      this.condition.look(this.#deps.state.store);
-      const isAsked = !this.#isAlone && !node.configuration.witnesses.includes(roster.self);
-      const asked = isAsked ? this.#readIndex() : Promise.resolve();
+      this.condition.poll(this.#deps.state.store);
+      const needsContact = !this.#isAlone && !node.configuration.witnesses.includes(roster.self);
+      const asked = needsContact ? this.#readIndex() : Promise.resolve();
       void asked
         .catch((error: unknown) => {
           if (!isKvsError(error)) throw error; // else nobody leads, or this node is cut off
@@ -387,11 +387,11 @@ export class ReplicaAccess implements LocalReplica, Replica {
     const asked = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     try {
       const index = await this.#catchUp();
-      if (this.#deps.fence.isRaised) throw fenced();
+      if (this.#deps.fence.isRaised) throw fencedError();
       if (asked.monotonicMs > this.#confirmed.monotonicMs) this.#confirmed = asked;
       return index;
     } catch (error) {
-      throw this.explain(error);
+      throw this.translateError(error);
     }
   }
 
@@ -399,33 +399,33 @@ export class ReplicaAccess implements LocalReplica, Replica {
   #catchUp(): Promise<number> {
     const { environment, node, roster, machine } = this.#deps;
     // Raft would keep each question until the repair is over.
-    if (machine.isWaiting) return Promise.reject(this.withdrawal());
+    if (machine.isAwaitingRepair) return Promise.reject(this.withdrawnError());
     const { promise, resolve, reject } = Promise.withResolvers<number>();
-    const leave = (): void => {
+    const redirect = (): void => {
       const isTakingOver = node.leader === roster.self; // the hint would name this node
       if (this.leadership.engine === undefined) {
-        reject(notLeader(isTakingOver ? undefined : this.#hint));
+        reject(notLeader(isTakingOver ? undefined : this.#leaderHint));
       }
     };
-    const timer = environment.clock.schedule(CATCH_UP_MS, leave);
-    this.#waiting.add(leave);
+    const timer = environment.clock.schedule(CATCH_UP_MS, redirect);
+    this.#redirects.add(redirect);
     node.readIndex().then(resolve, reject);
-    if (this.#isRetired) leave();
+    if (this.#isRetired) redirect();
     return promise.finally(() => {
       timer.cancel();
-      this.#waiting.delete(leave);
+      this.#redirects.delete(redirect);
     });
   }
 
-  get #hint(): ReturnType<Roster["hint"]> {
+  get #leaderHint(): ReturnType<Roster["hint"]> {
     const { node, roster } = this.#deps;
     return node.isWithdrawn && node.leader === roster.self ? undefined : roster.hint(node.leader);
   }
 
-  async #refused(error: unknown, engine: DatabaseEngine | undefined): Promise<never> {
+  async #rejectWrite(error: unknown, engine: DatabaseEngine | undefined): Promise<never> {
     const isFinal = isKvsError(error) && error.outcome === "none" && !error.retryable;
     if (isFinal) await this.#confirmLeading(engine);
-    throw this.explain(error);
+    throw this.translateError(error);
   }
 
   /**
@@ -437,10 +437,10 @@ export class ReplicaAccess implements LocalReplica, Replica {
     await this.confirm();
     if (this.leadership.engine === engine) return;
     const { node, roster } = this.#deps;
-    throw notLeader(node.leader === roster.self ? undefined : this.#hint);
+    throw notLeader(node.leader === roster.self ? undefined : this.#leaderHint);
   }
 
-  async #readAgain(): Promise<void> {
+  async #reopenReader(): Promise<void> {
     const before = this.#reader;
     this.#reader = await openReader(this.#deps);
     await before.close();

@@ -176,9 +176,9 @@ export class ReplicaState {
     this.#timelinesNote = note;
   }
 
-  /** @param tell Called when there is a new store, before anything is applied to it. */
-  onReplaced(tell: () => Promise<void>): void {
-    this.#onReplaced = tell;
+  /** @param listener Called when there is a new store, before anything is applied to it. */
+  onReplaced(listener: () => Promise<void>): void {
+    this.#onReplaced = listener;
   }
 
   /**
@@ -194,7 +194,7 @@ export class ReplicaState {
     try {
       yield* chunks;
     } catch (error) {
-      if (!this.condition.note(error)) throw error;
+      if (!this.condition.noteDamage(error)) throw error;
       const { code } = this.condition.damage!;
       await sleep(this.#deps.environment.clock, DAMAGE_RETRY_MS);
       const count = ++this.#damagedSnapshotCount;

@@ -3,7 +3,7 @@ import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
 import { type Get } from "./get-rounds.ts";
 import { type Leadership } from "./leadership.ts";
-import { type WriteAnswers } from "./sessions/execute-retry.ts";
+import { type ResultRules } from "./sessions/execute-retry.ts";
 import { type StoreCondition } from "./store-condition.ts";
 
 /**
@@ -14,15 +14,15 @@ export interface Replica {
   readonly engine: DatabaseEngine;
   readonly leadership: Pick<Leadership, "engine" | "require">;
   readonly condition: StoreCondition;
-  readonly toldVersion: Timestamp;
-  readonly isBehindAnswers: boolean;
+  readonly reportedVersion: Timestamp;
+  readonly hasUnappliedAcks: boolean;
   readonly hasCaughtUp: boolean;
   isFresh(freshness: Freshness | undefined): boolean;
   confirm(freshness?: Freshness): Promise<void>;
   read<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T>;
-  readShortly<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T>;
+  readWithLease<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T>;
   get(freshness: Freshness | undefined, get: Get): Promise<RawEntry | undefined>;
-  write<T>(body: () => Promise<T>, answers: WriteAnswers<T>, write?: NumberedWrite): Promise<T>;
-  withdrawal(): Error;
-  explain(error: unknown): unknown;
+  write<T>(body: () => Promise<T>, rules: ResultRules<T>, write?: NumberedWrite): Promise<T>;
+  withdrawnError(): Error;
+  translateError(error: unknown): unknown;
 }

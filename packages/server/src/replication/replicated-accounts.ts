@@ -69,7 +69,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   }
 
   /** Call it once, before any client connects. */
-  serveBy(replica: Replica): void {
+  attachReplica(replica: Replica): void {
     this.#replica = replica;
   }
 
@@ -193,7 +193,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     if (changes === undefined) return;
     const taken = changes.filter((change) => this.#rows.take(change));
     if (taken.length > 0) this.#changed();
-    if (taken.length < changes.length) this.clusterRows.take(changes);
+    if (taken.length < changes.length) this.clusterRows.apply(changes);
   }
 
   /** Whether a batch writes into the cluster's database, which has the accounts. */
@@ -219,8 +219,8 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
       const { executor } = engine.database(CLUSTER_DATABASE);
       return executor.execute({ type: "batch", operations: evaluate() }, { write: context.write });
     };
-    const answers = { isProof: () => true, recall: () => undefined };
-    await this.#changing.run(() => replica.write(write, answers, context.write));
+    const rules = { isProof: () => true, recall: () => undefined };
+    await this.#changing.run(() => replica.write(write, rules, context.write));
   }
 
   leaderEngine(): DatabaseEngine {
@@ -238,8 +238,8 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
       if (operations.length > 0) await executor.execute({ type: "batch", operations }, { write });
       return operations.length > 0;
     };
-    const answers = { isProof: (hasWritten: boolean) => hasWritten, recall: () => true };
-    return this.#changing.run(() => replica.write(body, answers, write));
+    const rules = { isProof: (hasWritten: boolean) => hasWritten, recall: () => true };
+    return this.#changing.run(() => replica.write(body, rules, write));
   }
 
   createFirstAdministrator(name: string, verifier: ScramVerifier): Promise<void> {

@@ -54,7 +54,7 @@ export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplic
   }
 
   get version(): number {
-    return this.#replica.toldVersion;
+    return this.#replica.reportedVersion;
   }
 
   async openSession(owner?: number, isOfRuledJwt = false): Promise<number> {

@@ -32,7 +32,7 @@ import {
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import { CLUSTER_DATABASE } from "./membership/membership-store.ts";
-import { type Recall, type WriteAnswers } from "./sessions/execute-retry.ts";
+import { type Recall, type ResultRules } from "./sessions/execute-retry.ts";
 import { type Replica } from "./replica.ts";
 import { toClientError } from "./replication-error.ts";
 
@@ -80,10 +80,10 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (this.#replica.condition.isWithdrawn && isRefusedAtOnce(request))
-      return Promise.reject(this.#replica.withdrawal());
+      return Promise.reject(this.#replica.withdrawnError());
     if (request.type === "put") return this.#put(request, context) as Promise<AnswerTo<R>>;
-    if (context.at !== undefined) return this.#answerAt(request, context) as AnswerTo<R>;
-    if (request.type !== "get") return this.#answer(request, context) as AnswerTo<R>;
+    if (context.at !== undefined) return this.#executeAt(request, context) as AnswerTo<R>;
+    if (request.type !== "get") return this.#executeAfterAcks(request, context) as AnswerTo<R>;
     // No closure here: its variables would be allocated for each get.
     if (this.#replica.isFresh(freshnessOf(context.consistency))) {
       try {
@@ -109,7 +109,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     try {
       // Wait for puts that were answered early while this call waited. No put is answered early while a transaction is
       // open.
-      if (replica.isBehindAnswers) await replica.confirm();
+      if (replica.hasUnappliedAcks) await replica.confirm();
     } catch (error) {
       await transaction.execute({ type: "rollback" }, {});
       throw error;
@@ -119,27 +119,27 @@ export class ReplicatedExecutor implements DatabaseExecutor {
 
   /** The store may close under a read, or be replaced by a snapshot. */
   readonly #rethrow = (error: unknown): never => {
-    throw this.#replica.explain(error);
+    throw this.#replica.translateError(error);
   };
 
-  #answerAt(request: DataRequest, context: RequestContext): unknown {
+  #executeAt(request: DataRequest, context: RequestContext): unknown {
     const freshness = freshnessOf(context.consistency);
     const read = async (): Promise<unknown> => {
-      await reachMoment(this.#replica, context.at!).catch(this.#rethrow);
-      return this.#answer(request, context);
+      await untilCaughtUpTo(this.#replica, context.at!).catch(this.#rethrow);
+      return this.#executeAfterAcks(request, context);
     };
     if (REQUEST_FORMATS[request.type].answer.type !== "batches") return read();
     return new ReplicatedBatches(this.#replica, freshness, read as () => Promise<Batches<unknown>>);
   }
 
-  #answer(request: DataRequest, context: RequestContext): unknown {
-    if (this.#replica.isBehindAnswers && REQUEST_FORMATS[request.type].seesAllKeys === true) {
-      return this.#replica.confirm().then(() => this.#answerNow(request, context));
+  #executeAfterAcks(request: DataRequest, context: RequestContext): unknown {
+    if (this.#replica.hasUnappliedAcks && REQUEST_FORMATS[request.type].seesAllKeys === true) {
+      return this.#replica.confirm().then(() => this.#dispatch(request, context));
     }
-    return this.#answerNow(request, context);
+    return this.#dispatch(request, context);
   }
 
-  #answerNow(request: DataRequest, context: RequestContext): unknown {
+  #dispatch(request: DataRequest, context: RequestContext): unknown {
     const { scope, kind, answer, isOfNode } = REQUEST_FORMATS[request.type];
     const local = (): unknown => {
       context.onResume?.();
@@ -155,7 +155,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     const freshness = freshnessOf(context.consistency);
     const wanted = isLive(request) ? notOlderThan(request, freshness) : freshness;
     const { withdrawalCount } = this.#replica.condition;
-    const read = this.#replica.readShortly(wanted, async () => {
+    const read = this.#replica.readWithLease(wanted, async () => {
       const pending = local();
       const found: unknown = pending instanceof Promise ? await pending : pending;
       requireServing(this.#replica, withdrawalCount);
@@ -166,8 +166,8 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   }
 
   /** A node answers this even if it is behind, or cannot apply what it has acknowledged. */
-  async #stats(asked: Promise<Answers["stats"]>): Promise<Answers["stats"]> {
-    return { ...(await asked), version: this.#replica.toldVersion };
+  async #stats(localStats: Promise<Answers["stats"]>): Promise<Answers["stats"]> {
+    return { ...(await localStats), version: this.#replica.reportedVersion };
   }
 
   #getLater(request: RequestOf<"get">, context: RequestContext): Promise<RawEntry | undefined> {
@@ -184,15 +184,15 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   #put(request: RequestOf<"put">, context: RequestContext): Promise<Timestamp> {
     const evaluate = (): Promise<Timestamp> =>
       this.#local().execute(request, context) as Promise<Timestamp>;
-    return this.#replica.write(evaluate, VERSION, context.write);
+    return this.#replica.write(evaluate, PUT_RULES, context.write);
   }
 
   #write(request: DataRequest, context: RequestContext): Promise<unknown> {
     const evaluate = (): Promise<unknown> =>
       this.#local().execute(request, context) as Promise<unknown>;
-    const again = (executedAt: Timestamp): unknown =>
+    const readStored = (executedAt: Timestamp): unknown =>
       this.#local().execute(request, { ...context, executedAt });
-    return this.#replica.write(evaluate, answersOf(request, again), context.write);
+    return this.#replica.write(evaluate, resultRulesOf(request, readStored), context.write);
   }
 }
 
@@ -209,7 +209,7 @@ function requireServing(
 ): void {
   const { condition } = replica;
   if (condition.isWithdrawn || condition.withdrawalCount !== withdrawalCount)
-    throw replica.withdrawal();
+    throw replica.withdrawnError();
 }
 
 /**
@@ -264,7 +264,7 @@ class ReplicatedBatches<T> implements Batches<T> {
       requireServing(this.#replica, this.#withdrawalCount);
       return batch;
     } catch (error) {
-      throw this.#replica.explain(error);
+      throw this.#replica.translateError(error);
     }
   }
 
@@ -277,25 +277,28 @@ class ReplicatedBatches<T> implements Batches<T> {
 /**
  * How to interpret the answers of a write.
  *
- * @param again Asks the database for the answer of the write that took effect under a version.
+ * @param readStored Asks the database for the answer of the write that took effect under a version.
  */
-export function answersOf(request: DataRequest, again: Recall<unknown>): WriteAnswers<unknown> {
+export function resultRulesOf(
+  request: DataRequest,
+  readStored: Recall<unknown>,
+): ResultRules<unknown> {
   const { onRepeat } = REQUEST_FORMATS[request.type];
-  if (onRepeat === undefined) return UNPROVEN;
+  if (onRepeat === undefined) return UNNUMBERED_RULES;
   const { isProof, answer } = onRepeat as NonNullable<RequestFormat["onRepeat"]>;
   const recall: Recall<unknown> = (version) => {
     if (answer === "version") return version;
     if (answer === "givenIds") return (request as RequestOf<"insert">).documents.map(idOf);
-    return answer === "stored" ? storedAnswer(again, version) : answer.always;
+    return answer === "stored" ? readStoredResult(readStored, version) : answer.always;
   };
-  return { isProof: isProof as WriteAnswers<unknown>["isProof"], recall };
+  return { isProof: isProof as ResultRules<unknown>["isProof"], recall };
 }
 
-async function storedAnswer(again: Recall<unknown>, version: Timestamp): Promise<unknown> {
+async function readStoredResult(readStored: Recall<unknown>, version: Timestamp): Promise<unknown> {
   try {
-    return await again(version);
+    return await readStored(version);
   } catch (error) {
-    throw afterEffect(error);
+    throw withAppliedOutcome(error);
   }
 }
 
@@ -303,18 +306,19 @@ async function storedAnswer(again: Recall<unknown>, version: Timestamp): Promise
  * Adjusts an error that occurred while reading the stored answer of a write. The write took effect, so a final error
  * must not have the outcome `none`. A retryable error stays as it is, because the client asks again.
  */
-function afterEffect(error: unknown): unknown {
-  const told = toClientError(error, undefined);
-  if (!isKvsError(told) || told.retryable || told.outcome !== "none") return error;
-  const { code, details } = told;
-  const text = `the write took effect, but its result cannot be returned: ${withoutCode(told)}`;
+function withAppliedOutcome(error: unknown): unknown {
+  const translated = toClientError(error, undefined);
+  if (!isKvsError(translated) || translated.retryable || translated.outcome !== "none")
+    return error;
+  const { code, details } = translated;
+  const text = `the write took effect, but its result cannot be returned: ${withoutCode(translated)}`;
   return new KvsError(code, text, { outcome: "applied", details, cause: error });
 }
 
-const VERSION: WriteAnswers<Timestamp> = { isProof: () => true, recall: (version) => version };
+const PUT_RULES: ResultRules<Timestamp> = { isProof: () => true, recall: (version) => version };
 
 /** Answers that say nothing of what was committed. */
-const UNPROVEN = { isProof: () => false, recall: undefined };
+const UNNUMBERED_RULES = { isProof: () => false, recall: undefined };
 
 const ID = new MemberNames(new Set(["_id"]));
 
@@ -334,13 +338,13 @@ function idOf(document: object | Encoded): DocumentValue {
  *
  * @throws {KvsError} `HISTORY_OFF`, `MOMENT_IN_FUTURE`; as `Replica.confirm`.
  */
-async function reachMoment(replica: Replica, at: Timestamp): Promise<void> {
+async function untilCaughtUpTo(replica: Replica, at: Timestamp): Promise<void> {
   const { leadership } = replica;
   const { engine } = leadership;
   await replica.engine.past.untilPassed(at, engine === undefined ? UNDECIDED_MS : 0);
   if (engine !== undefined && engine.replica.version < at) {
     try {
-      await leadership.require().settle();
+      await leadership.require().untilDecided();
     } catch (error) {
       // Whether its empty command took effect does not concern a read.
       throw isKvsError(error) && error.outcome !== "none" ? notLeader(undefined) : error;

@@ -27,14 +27,14 @@ export function toClientError(error: unknown, leader: LeaderHint | undefined): u
 }
 
 /** The error with which open transactions end when leadership moves. */
-export function leadershipMoved(): KvsError {
+export function leaderChangedError(): KvsError {
   const message =
     "the cluster's leader changed, and the transaction was rolled back; retry the transaction";
   return new KvsError("NOT_LEADER", message, { outcome: "none", retryable: true });
 }
 
 /** The entries that this node has committed or acknowledged differ from the cluster's. */
-export function dataDiffer(path: string, cause?: unknown): Error {
+export function dataDiffersError(path: string, cause?: unknown): Error {
   const message =
     `the data in ${path} differs from the cluster's data: disks were lost or replaced with older ` +
     "copies, so this node has writes that the others lack, or lacks writes that it had acknowledged. " +

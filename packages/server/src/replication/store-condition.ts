@@ -48,7 +48,7 @@ export class StoreCondition {
     this.#environment = environment;
     this.#file = file;
     this.#reason = reason;
-    this.#changed();
+    this.#update();
   }
 
   /** @throws {KvsError} errors of the disk. */
@@ -95,20 +95,20 @@ export class StoreCondition {
   }
 
   /** Notes an error if it tells of damage. @returns Whether it does, and another node could cure it. */
-  note(error: unknown): boolean {
+  noteDamage(error: unknown): boolean {
     const damage = damageIn(error);
     if (damage === undefined) return false;
     if (this.damage === undefined) {
       this.damage = damage;
       this.#log("error", "this node's store is damaged", damage.message);
-      this.#changed();
+      this.#update();
     }
     return this.#hasOtherCopies;
   }
 
-  /** As `note`, for an error that the node cannot work past. @returns Whether the node waits for a repair now. */
+  /** As `noteDamage`, for an error that the node cannot work past. @returns Whether the node waits for a repair now. */
   stall(error: unknown): boolean {
-    if (!this.note(error)) return false;
+    if (!this.noteDamage(error)) return false;
     if (this.isStalled) return true;
     this.isStalled = true;
     this.#log(
@@ -116,7 +116,7 @@ export class StoreCondition {
       "this node is out of service until it is repaired: run kvsctl cluster repair",
       this.damage!.message,
     );
-    this.#changed();
+    this.#update();
     return true;
   }
 
@@ -124,15 +124,15 @@ export class StoreCondition {
   forgetDamage(): void {
     this.damage = undefined;
     this.isStalled = false;
-    this.#changed();
+    this.#update();
   }
 
   /** Call it about once a second. The store's own work, such as its vacuum, reports damage only by a counter. */
-  look(store: Store): void {
+  poll(store: Store): void {
     if (!this.#isSaved && !this.#saving.isHeld) void this.save();
     if (this.damage !== undefined || store.stats().pager.quarantinedPages === 0) return;
     const message = `a page of the store in ${this.#file.statePath} is damaged; find it with: kvsctl cluster verify`;
-    this.note(new KvsError("PAGER_CORRUPT_PAGE", message, { outcome: "none" }));
+    this.noteDamage(new KvsError("PAGER_CORRUPT_PAGE", message, { outcome: "none" }));
   }
 
   /** Adds advice to the error with which a damaged store has failed to open. */
@@ -178,10 +178,10 @@ export class StoreCondition {
     else this.#log("error", "this node is quarantined", reason);
     this.#reason = reason;
     this.#isSaved = false;
-    this.#changed();
+    this.#update();
   }
 
-  #changed(): void {
+  #update(): void {
     const isWithdrawn = this.isQuarantined || this.isStalled;
     if (isWithdrawn && !this.isWithdrawn) this.withdrawalCount++;
     this.isWithdrawn = isWithdrawn;
@@ -197,11 +197,11 @@ export class StoreCondition {
 function damageIn(error: unknown): KvsError | undefined {
   if (!isKvsError(error)) return undefined;
   if (error.code === "TXN_POISONED") return damageIn(error.cause);
-  return isStoreDamage(error) && !mayPass(error) ? error : undefined;
+  return isStoreDamage(error) && !isTransient(error) ? error : undefined;
 }
 
 /** Whether a read that has failed in this way may succeed the next time. */
-export function mayPass({ code }: KvsError): boolean {
+export function isTransient({ code }: KvsError): boolean {
   return code === "DISK_IO" || code === "PAGER_KEY_UNKNOWN";
 }
 

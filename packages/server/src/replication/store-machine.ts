@@ -20,7 +20,7 @@ import { type Timestamp, timestampFromMs } from "@kvs/txn/internal";
 import { type Command, decodeCommand } from "./command.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type SessionFile, SessionTable } from "./sessions/session-table.ts";
-import { dataDiffer } from "./replication-error.ts";
+import { dataDiffersError } from "./replication-error.ts";
 
 /** How long a command waits for a full disk, or for memory, before it is tried again. */
 const RETRY_MS = 50;
@@ -56,7 +56,7 @@ export class StoreMachine
 {
   readonly sessions: SessionTable = new SessionTable();
   /** The newest command whose client was answered before it was applied here. */
-  answeredTs: Timestamp = 0;
+  acknowledgedTs: Timestamp = 0;
   readonly #clock: Clock;
   readonly #trace: Trace;
   readonly #state: ReplicaState;
@@ -115,7 +115,7 @@ export class StoreMachine
   }
 
   /** Whether commands wait for a repair (rule 5). */
-  get isWaiting(): boolean {
+  get isAwaitingRepair(): boolean {
     return this.#isPaused || this.#state.condition.isStalled;
   }
 
@@ -135,7 +135,7 @@ export class StoreMachine
     }
     for (let at = 0; at < commands.length;) {
       // A repair may begin in any pause, so the test is repeated in the turn that applies the command.
-      while (this.isWaiting) await this.#wait();
+      while (this.isAwaitingRepair) await this.#waitForRepair();
       try {
         const next = this.#applyFrom(commands, at);
         at = typeof next === "number" ? next : await next;
@@ -192,7 +192,7 @@ export class StoreMachine
       this.#marks.splice(0, count);
     }
     if (this.#saving === undefined && this.#applied !== this.#saved) {
-      this.#saving = this.#saveSessions(this.#applied);
+      this.#saving = this.#saveInBackground(this.#applied);
     }
     const [durable, saved] = [this.#durable, this.#saved];
     if (durable === undefined || saved === undefined) return undefined;
@@ -235,7 +235,7 @@ export class StoreMachine
     const command = commands[at]!;
     const hasBatch = command.batch.length > 0;
     const isNew = command.timestamp > this.#replayedTs && hasBatch;
-    if (hasBatch) this.#follow(command.timestamp);
+    if (hasBatch) this.#checkReplay(command.timestamp);
     const end = isNew ? this.#applyRun(commands, at) : at;
     if (end > at) return end;
     const applying = isNew ? this.#applyCommand(command) : undefined;
@@ -255,10 +255,10 @@ export class StoreMachine
    * other nodes that committed it lose their disks. The cluster may then commit a different command, with timestamp 90,
    * in its place. This node would skip that command as already applied, and its data would differ forever.
    */
-  #follow(timestamp: Timestamp): void {
+  #checkReplay(timestamp: Timestamp): void {
     if (timestamp <= this.#replayedTs) this.#seenTs = timestamp;
     else if (this.#seenTs !== undefined) {
-      if (this.#seenTs !== this.#replayedTs) throw dataDiffer(this.#state.path);
+      if (this.#seenTs !== this.#replayedTs) throw dataDiffersError(this.#state.path);
       this.#seenTs = undefined;
     }
   }
@@ -277,7 +277,7 @@ export class StoreMachine
     return end;
   }
 
-  async #wait(): Promise<void> {
+  async #waitForRepair(): Promise<void> {
     if (this.#isStopped) throw this.#state.condition.refusal();
     await sleep(this.#clock, RETRY_MS);
   }
@@ -327,7 +327,7 @@ export class StoreMachine
   }
 
   /** @param point The last entry that is known to be applied. The table may already hold later commands. */
-  async #saveSessions(point: LogPoint | undefined): Promise<void> {
+  async #saveInBackground(point: LogPoint | undefined): Promise<void> {
     try {
       await this.#file.save(this.sessions.encode());
       this.#saved = point;
@@ -394,10 +394,10 @@ async function splitSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<Snapsho
   };
   const length = await take(LENGTH_BYTES);
   const sessions = await take(new DataView(length.buffer, length.byteOffset).getUint32(0, true));
-  return { sessions, store: continued(rest, source) };
+  return { sessions, store: prependChunk(rest, source) };
 }
 
-async function* continued(
+async function* prependChunk(
   first: Uint8Array,
   source: AsyncIterator<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {

@@ -83,7 +83,7 @@ export class Timelines {
   }
 
   /** Begins a timeline if the data were restored or recovered. Call it when a new leader has applied its whole log. */
-  async noteFork(): Promise<void> {
+  async recordFork(): Promise<void> {
     const { environment, file, state } = this.#deps;
     const { history } = this;
     const { clusterId } = file.identity!;
@@ -104,7 +104,7 @@ export class Timelines {
   }
 
   /** Writes the row if the file has timelines that the row lacks. Call it before a new leader takes writes. */
-  async commitNoted(engine: DatabaseEngine): Promise<void> {
+  async commitRecorded(engine: DatabaseEngine): Promise<void> {
     const { history } = this;
     if (startsWith(rowOf(this.#deps.rows), history)) return;
     try {
@@ -119,7 +119,9 @@ export class Timelines {
    *
    * @param leading Returns the engine for writes while this node leads.
    */
-  ofStore(leading: () => DatabaseEngine | undefined): NonNullable<EngineDependencies["timeline"]> {
+  forEngine(
+    leading: () => DatabaseEngine | undefined,
+  ): NonNullable<EngineDependencies["timeline"]> {
     return {
       isServer: true,
       begin: async () => {

@@ -274,7 +274,7 @@ export class PrimarySite implements SiteRole {
     const { fence, replica, roster, timelines } = this.#deps;
     if (!fence.isRaised || this.#isClosed) return;
     const engine = this.#requireLeading();
-    await replica.leadership.require().settle();
+    await replica.leadership.require().untilDecided();
     const sharedTs = this.#sharedTs();
     // A single node without commits beyond the fork writes no row. The row would be a commit that the new primary
     // lacks, and dropping it would take a full copy.
@@ -295,7 +295,7 @@ export class PrimarySite implements SiteRole {
     const log = replica.leadership.require();
     // After a fork the fence is already raised. The row is written anyway, because a restart would otherwise lower the fence.
     await fence.whileProposing(async () => {
-      await log.settle();
+      await log.untilDecided();
       const row: FenceRow = {
         ...reason,
         timeline: timelines.history.at(-1)!.id,
@@ -319,7 +319,7 @@ export class PrimarySite implements SiteRole {
   async #promoteBack(isForced: boolean): Promise<PromotionResult> {
     const { environment, replica, timelines } = this.#deps;
     const engine = this.#requireLeading();
-    await replica.leadership.require().settle();
+    await replica.leadership.require().untilDecided();
     const obstacle = await this.#cancelSwitch().then(() => undefined, causeOf);
     if (obstacle !== undefined && !isForced) {
       throw refused(

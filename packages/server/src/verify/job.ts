@@ -15,7 +15,7 @@ import {
   digestRows,
   isStoreDamage,
 } from "@kvs/txn/internal";
-import { mayPass } from "../replication/store-condition.ts";
+import { isTransient } from "../replication/store-condition.ts";
 import { type Action, LISTED_MAX, type Outcome, type Step, type Task } from "./verify-messages.ts";
 
 /** The share of the time in which a throttled job works. Its waits for the disk count as work, so it takes less of the processor. */
@@ -61,7 +61,7 @@ export class Job {
       return { type: "indexes", ...found, findings: found.findings.slice(0, LISTED_MAX) };
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      if (mayPass(error) && !this.#hasRetried) {
+      if (isTransient(error) && !this.#hasRetried) {
         this.#hasRetried = true;
         return await this.read(task, store, snapshot);
       }

@@ -15,7 +15,7 @@ export const mutants = [
     id: "server.backup-no-hold",
     breaks: "the log is truncated before the target has it",
     file: "packages/server/src/backup/log-hold.ts",
-    find: "if (fits && !this.#deps.diskSpace.isClearingUp) return this.#index;",
+    find: "if (fits && !this.#deps.diskSpace.isTruncatingLogs) return this.#index;",
     replace: "",
     tests: {
       "packages/server/test/backup/cluster-backup.slow.test.ts":

@@ -100,7 +100,7 @@ async function failuresOfLeader(error: KvsError): Promise<readonly unknown[]> {
       leader: () => undefined,
       stall: () => false,
     });
-    leadership.look();
+    leadership.followRole();
     await leadership.untilReady().catch((reason: unknown) => failures.push(reason));
   };
   simulation.addHost("n1", { main });

@@ -8,7 +8,7 @@ function leader(valueBytes = 1) {
   const rounds = new GetRounds({
     budget: { defer: (action) => void deferred.push(action) },
     currentIndex: () => state.index,
-    explain: (error) => `explained ${String(error)}`,
+    translateError: (error) => `explained ${String(error)}`,
   });
   const get = () => {
     state.reads++;

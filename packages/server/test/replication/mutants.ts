@@ -37,8 +37,8 @@ export const mutants = [
     id: "server.repeat-in-flight",
     breaks: "a write is evaluated again while a copy of it is under way",
     file: "packages/server/src/replication/sessions/write-claims.ts",
-    find: "throw tooManyRecords();\n    this.#note(claims, sequence);",
-    replace: "throw tooManyRecords();",
+    find: "throw tooManyRecordsError();\n    this.#addClaim(claims, sequence);",
+    replace: "throw tooManyRecordsError();",
     tests: {
       "packages/server/test/replication/sessions/sessions.slow.test.ts":
         "a write that is asked for again while it is under way is waited for",
@@ -48,7 +48,7 @@ export const mutants = [
     id: "server.ignore-floor",
     breaks: "a write that was answered and forgotten is executed again",
     file: "packages/server/src/replication/sessions/write-claims.ts",
-    find: "if (write.sequence < session.floor) throw answeredBefore(write);",
+    find: "if (write.sequence < session.floor) throw belowFloorError(write);",
     replace: "",
     tests: {
       "packages/server/test/replication/sessions/sessions.slow.test.ts":
@@ -116,14 +116,14 @@ export const mutants = [
     breaks: "a follower answers a read by a read index that it asked for before the read came",
     file: "packages/server/src/replication/read-index-pacer.ts",
     find: "return (this.#next ??=",
-    replace: "return this.#open ?? (this.#next ??=",
+    replace: "return this.#inFlight ?? (this.#next ??=",
     tests: { "packages/server/test/replication/read-index-pacer.test.ts": "none before its reads" },
   },
   {
     id: "server.read-without-index",
     breaks: "a node answers reads without asking how new its data are",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "if (this.#isAlone) return !this.isBehindAnswers;",
+    find: "if (this.#isAlone) return !this.hasUnappliedAcks;",
     replace: "return true;",
     tests: {
       "packages/server/test/nodes/replicated-node.slow.test.ts":
@@ -190,7 +190,7 @@ export const mutants = [
     id: "server.keep-old-reader",
     breaks: "reads go on in the store that a snapshot has replaced",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "state.onReplaced(() => this.#readAgain());",
+    find: "state.onReplaced(() => this.#reopenReader());",
     replace: "",
     tests: {
       "packages/server/test/replication/node-data.slow.test.ts":
@@ -311,7 +311,7 @@ export const mutants = [
     id: "server.read-before-answered-put",
     breaks: "a server alone reads past a put that it has answered",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "return !this.isBehindAnswers;",
+    find: "return !this.hasUnappliedAcks;",
     replace: "return true;",
     tests: {
       "packages/server/test/replication/short-puts.test.ts":
@@ -322,7 +322,7 @@ export const mutants = [
     id: "server.version-without-answered-put",
     breaks: "a client may read older data than its own put",
     file: "packages/server/src/replication/replicated-database.ts",
-    find: "this.#replica.toldVersion",
+    find: "this.#replica.reportedVersion",
     replace: "this.#replica.version",
     tests: {
       "packages/server/test/replication/short-puts.test.ts":
@@ -333,7 +333,7 @@ export const mutants = [
     id: "server.begin-before-answered-put",
     breaks: "a transaction reads past a put that was answered while it began",
     file: "packages/server/src/replication/replicated-executor.ts",
-    find: "if (replica.isBehindAnswers) await replica.confirm();",
+    find: "if (replica.hasUnappliedAcks) await replica.confirm();",
     replace: "",
     tests: {
       "packages/server/test/replication/short-puts.test.ts":
@@ -366,7 +366,7 @@ export const mutants = [
     id: "server.order-end-unnoted",
     breaks: "a write by a filter that matched nothing is made behind a later write",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "if (write !== undefined) log.passed.end(write);",
+    find: "if (write !== undefined) log.noEffectWrites.end(write);",
     replace: "",
     tests: {
       "packages/client/test/overtaken-writes.slow.test.ts":
@@ -377,7 +377,7 @@ export const mutants = [
     id: "server.order-pass-unnoted",
     breaks: "a write that timed out on a lock is made behind a later write of its key",
     file: "packages/server/src/replication/raft-commit-log.ts",
-    find: "this.passed.pass(write, lockKeys, isRefused);",
+    find: "this.noEffectWrites.passOver(write, lockKeys, isRefused);",
     replace: "",
     tests: {
       "packages/client/test/overtaken-writes.slow.test.ts": "comes before a later put of its key",

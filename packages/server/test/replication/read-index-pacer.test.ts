@@ -1,7 +1,7 @@
 import { sleep } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { PacedQuestions } from "../../src/replication/read-index-pacer.ts";
+import { ReadIndexPacer } from "../../src/replication/read-index-pacer.ts";
 
 const ANSWER_MS = 2;
 
@@ -10,14 +10,14 @@ async function readSteadily(followerCount: number) {
   const simulation = new Simulation({ seed: 1 });
   const { clock } = simulation.addHost("n1").environment;
   const counts = { asked: 0, answered: 0, reads: 0, stale: 0 };
-  const questions = new PacedQuestions(clock, async () => {
+  const pacer = new ReadIndexPacer(clock, async () => {
     const number = ++counts.asked;
     await sleep(clock, ANSWER_MS);
     counts.answered = number;
   });
   const read = async (): Promise<void> => {
     const askedBefore = counts.asked;
-    await questions.join(followerCount);
+    await pacer.join(followerCount);
     counts.reads++;
     if (counts.answered <= askedBefore) counts.stale++;
   };
@@ -40,15 +40,15 @@ test("reads that wait behind a question fail with it, and later ones ask again",
   const { clock } = new Simulation({ seed: 1 }).addHost("n1").environment;
   const first = Promise.withResolvers<void>();
   const answers = [first.promise, Promise.resolve()];
-  const questions = new PacedQuestions(clock, () => answers.shift()!);
-  const asked = questions.join(2);
+  const pacer = new ReadIndexPacer(clock, () => answers.shift()!);
+  const asked = pacer.join(2);
   await Promise.resolve();
-  const waiting = questions.join(2);
+  const waiting = pacer.join(2);
 
   first.reject("no leader");
 
   const failed = { status: "rejected", reason: "no leader" };
   expect(await Promise.allSettled([asked, waiting])).toEqual([failed, failed]);
-  await questions.join(2);
+  await pacer.join(2);
   expect(answers).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import { KvsError } from "@kvs/env";
 import { type DataRequest, REQUEST_FORMATS } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
-import { ReplicatedExecutor, answersOf } from "../../src/replication/replicated-executor.ts";
+import { ReplicatedExecutor, resultRulesOf } from "../../src/replication/replicated-executor.ts";
 import { toClientError } from "../../src/replication/replication-error.ts";
 
 test("the row of every write says how to answer its repetition, unless repeating it gives the same answer anyway", () => {
@@ -10,7 +10,7 @@ test("the row of every write says how to answer its repetition, unless repeating
     .map(([type]) => type);
 
   const missing = writes.filter(
-    (type) => answersOf({ type } as DataRequest, () => 0).recall === undefined,
+    (type) => resultRulesOf({ type } as DataRequest, () => 0).recall === undefined,
   );
 
   expect(missing).toEqual(["decidePrepared", "askDecision", "applyDecision", "forgetDecision"]);
@@ -22,7 +22,7 @@ test.each([
 ])("a repeated write whose stored answer meets %s has the outcome %s", async (code, outcome) => {
   const again = () => Promise.reject(new KvsError(code, "it cannot be read", { outcome: "none" }));
 
-  const recalled = answersOf({ type: "modify" } as DataRequest, again).recall!(1);
+  const recalled = resultRulesOf({ type: "modify" } as DataRequest, again).recall!(1);
 
   await expect(recalled).rejects.toMatchObject({ code, outcome });
 });
@@ -40,7 +40,7 @@ test.each([
     const replica = {
       condition: { isWithdrawn: false },
       isFresh: () => true,
-      explain: (error: unknown) => toClientError(error, undefined),
+      translateError: (error: unknown) => toClientError(error, undefined),
     };
     const executor = new ReplicatedExecutor(replica as never, () => ({ execute }) as never);
 

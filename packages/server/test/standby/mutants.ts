@@ -4,7 +4,7 @@ export const mutants = [
     id: "server.standby-no-fence",
     breaks: "a fenced primary goes on taking writes",
     file: "packages/server/src/replication/raft-commit-log.ts",
-    find: "if (fence.isRaised && !fence.admits(batch)) throw fenced();",
+    find: "if (fence.isRaised && !fence.admits(batch)) throw fencedError();",
     replace: "",
     tests: {
       "packages/server/test/standby/planned-switch.slow.test.ts": "a fence outlasts its leader",

@@ -1,12 +1,12 @@
 import { isKvsError } from "@kvs/env";
 import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
 import { type Timestamp } from "@kvs/txn";
-import { type PassedWrites } from "./no-effect-writes.ts";
+import { type NoEffectWrites } from "./no-effect-writes.ts";
 import { NO_EFFECT } from "./session-table.ts";
 import { type WriteClaims } from "./write-claims.ts";
 
 /** How to interpret and reconstruct the answers of one kind of write. */
-export interface WriteAnswers<T> {
+export interface ResultRules<T> {
   /** Whether an answer proves that something was committed. */
   readonly isProof: (answer: T) => boolean;
   /** Reconstructs the answer of a write that was executed at this version. Absent if such writes are not numbered. */
@@ -14,11 +14,11 @@ export interface WriteAnswers<T> {
 }
 
 /** A commit log that knows the numbers of its writes. `RaftCommitLog` and `WriteClaims` explain the members. */
-export interface NumberingLog {
+export interface SessionLog {
   readonly claims: Pick<WriteClaims, "find" | "isClaimed" | "release">;
-  readonly passed: Pick<PassedWrites, "end">;
-  close(write: NumberedWrite): Promise<void>;
-  settle(write: NumberedWrite): Promise<void>;
+  readonly noEffectWrites: Pick<NoEffectWrites, "end">;
+  cancel(write: NumberedWrite): Promise<void>;
+  untilDecided(write: NumberedWrite): Promise<void>;
 }
 
 export type Recall<T> = (version: Timestamp) => T | Promise<T>;
@@ -35,32 +35,34 @@ export type Recall<T> = (version: Timestamp) => T | Promise<T>;
  * @param evaluate Uses the leader's engine in the turn in which it is called.
  * @throws {KvsError} `SESSION_EXPIRED`, `WRITE_OVERTAKEN`; as `RaftCommitLog`, and `evaluate`.
  */
-export async function repeatWrite<T>(
-  log: NumberingLog,
+export async function executeRetry<T>(
+  log: SessionLog,
   write: NumberedWrite,
   evaluate: () => Promise<T>,
-  answers: Required<WriteAnswers<T>> & { readonly recall: Recall<T> },
+  rules: Required<ResultRules<T>> & { readonly recall: Recall<T> },
 ): Promise<T> {
   for (;;) {
     // Avoid an `await` unless a copy is in flight. The write keeps its place ahead of the client's later requests only
     // if it is evaluated before this call first yields.
-    const version = isUnderWay(log, write) ? await fateOf(log, write) : log.claims.find(write);
-    if (version !== undefined && version !== NO_EFFECT) return answers.recall(version);
+    const version = isInFlight(log, write)
+      ? await awaitCopyInFlight(log, write)
+      : log.claims.find(write);
+    if (version !== undefined && version !== NO_EFFECT) return rules.recall(version);
     let settled: PromiseSettledResult<T>;
     try {
       const value = await evaluate();
-      if (answers.isProof(value)) return value;
+      if (rules.isProof(value)) return value;
       settled = { status: "fulfilled", value };
     } catch (error) {
       if (isKvsError(error, "SERVER_WRITE_KNOWN")) {
-        if (version === NO_EFFECT) throw overtaken("unknown");
+        if (version === NO_EFFECT) throw overtakenError("unknown");
         continue;
       }
       if (!isFinalRefusal(error)) throw error;
       settled = { status: "rejected", reason: error };
     }
     const done = await outcomeOf(log, write);
-    if (done !== NO_EFFECT) return answers.recall(done);
+    if (done !== NO_EFFECT) return rules.recall(done);
     if (settled.status === "fulfilled") return settled.value;
     throw settled.reason;
   }
@@ -71,14 +73,16 @@ export async function repeatWrite<T>(
  * tried again after a refusal, and a later write has come first.
  */
 export async function failWrite(
-  log: NumberingLog,
+  log: SessionLog,
   write: NumberedWrite,
   error: unknown,
 ): Promise<never> {
   if (isKvsError(error, "SERVER_WRITE_KNOWN")) {
-    const version = isUnderWay(log, write) ? await fateOf(log, write) : log.claims.find(write);
-    if (version === NO_EFFECT) throw overtaken("none");
-  } else if (isFinalRefusal(error)) log.passed.end(write);
+    const version = isInFlight(log, write)
+      ? await awaitCopyInFlight(log, write)
+      : log.claims.find(write);
+    if (version === NO_EFFECT) throw overtakenError("none");
+  } else if (isFinalRefusal(error)) log.noEffectWrites.end(write);
   throw error;
 }
 
@@ -86,10 +90,10 @@ export async function failWrite(
  * Returns the version that a write committed, or `NO_EFFECT`. A write that has not been executed is closed first, so
  * the answer is final.
  */
-export async function outcomeOf(log: NumberingLog, write: NumberedWrite): Promise<Timestamp> {
+export async function outcomeOf(log: SessionLog, write: NumberedWrite): Promise<Timestamp> {
   const known = log.claims.find(write);
   if (known !== undefined) return known;
-  await log.close(write);
+  await log.cancel(write);
   const version = log.claims.find(write);
   if (version !== undefined) return version;
   const message =
@@ -102,20 +106,23 @@ function isFinalRefusal(error: unknown): boolean {
   return isKvsError(error) && error.outcome === "none" && !error.retryable;
 }
 
-function isUnderWay({ claims }: NumberingLog, write: NumberedWrite): boolean {
+function isInFlight({ claims }: SessionLog, write: NumberedWrite): boolean {
   return claims.find(write) === undefined && claims.isClaimed(write);
 }
 
 /** Waits for the copy that is under way. Returns its version; `undefined` if it was not executed. */
-async function fateOf(log: NumberingLog, write: NumberedWrite): Promise<Timestamp | undefined> {
-  await log.settle(write);
+async function awaitCopyInFlight(
+  log: SessionLog,
+  write: NumberedWrite,
+): Promise<Timestamp | undefined> {
+  await log.untilDecided(write);
   const version = log.claims.find(write);
   if (version === undefined) log.claims.release(write);
   return version;
 }
 
 /** @param outcome `unknown` if an earlier answer was lost. */
-function overtaken(outcome: "none" | "unknown"): Error {
+function overtakenError(outcome: "none" | "unknown"): Error {
   const first =
     outcome === "none"
       ? "the first attempt of the write was refused"

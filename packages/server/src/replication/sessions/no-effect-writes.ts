@@ -16,7 +16,7 @@
  *    that comes a few promises later, when the next write of its key has already been proposed.
  * 2. A write that is refused temporarily, as after a lock timeout, will be sent again. Later writes of its keys are
  *    refused too, and the client repeats them all in order. The refused write is closed only if it has blocked them for
- *    `HOLD_MS`.
+ *    `BLOCK_MS`.
  * 3. Writes without effect do not close each other, so a caller that polls adds nothing to the log.
  * 4. A write below the floor of its session has been answered, and is forgotten.
  */
@@ -32,7 +32,7 @@ const KEYS_MAX = 4096;
  * How long a refused write blocks later ones. That is longer than a client's first pauses between retries, and shorter
  * than the time for which it keeps retrying.
  */
-const HOLD_MS = 500;
+const BLOCK_MS = 500;
 /**
  * The memory for all tracked writes. Beyond it, the account that uses the most has its oldest writes closed, until half
  * of its memory is free.
@@ -41,51 +41,51 @@ const BYTES_MAX: number = 16 << 20;
 /** About what the entries of one key take beside its characters. */
 const KEY_BYTES = 300;
 
-export interface PassedWritesDependencies {
+export interface NoEffectWritesDependencies {
   /**
    * True if the write's session is alive and belongs to its caller, and no copy of the write has been proposed,
    * executed or closed.
    */
-  readonly isUndecided: (write: NumberedWrite) => boolean;
+  readonly canPropose: (write: NumberedWrite) => boolean;
   /** Whether a later write of the session has been proposed. */
   readonly hasLater: (write: NumberedWrite) => boolean;
   /** Closes a write at once, and logs that ahead of whatever is proposed next. */
-  readonly close: (write: NumberedWrite) => void;
+  readonly cancel: (write: NumberedWrite) => void;
 }
 
-interface Passed {
+interface TrackedWrite {
   readonly write: NumberedWrite;
   readonly lockKeys: readonly string[];
   readonly isRefused: boolean;
   /** When it first kept a later write waiting. */
-  heldSinceMs?: number;
+  blockingSinceMs?: number;
 }
 
 /** Each list is sorted by sequence, so that a write need not visit the thousands of later writes of a hot key. */
-type ByKey = Map<string, Passed[]>;
+type ByKey = Map<string, TrackedWrite[]>;
 
 interface Session {
   /** In the order in which they have passed, which is nearly that of their numbers. */
-  readonly bySequence: Map<number, Passed>;
+  readonly bySequence: Map<number, TrackedWrite>;
   readonly refused: ByKey;
   readonly others: ByKey;
 }
 
 interface Account {
   /** The oldest come first. */
-  readonly writes: Set<Passed>;
+  readonly writes: Set<TrackedWrite>;
   bytes: number;
 }
 
-export class PassedWrites {
+export class NoEffectWrites {
   readonly #clock: Clock;
-  readonly #deps: PassedWritesDependencies;
+  readonly #deps: NoEffectWritesDependencies;
   readonly #sessions = new Map<number, Session>();
   /** By `NumberedWrite.owner`. */
   readonly #accounts = new Map<number | undefined, Account>();
   #bytes = 0;
 
-  constructor(clock: Clock, deps: PassedWritesDependencies) {
+  constructor(clock: Clock, deps: NoEffectWritesDependencies) {
     this.#clock = clock;
     this.#deps = deps;
   }
@@ -101,18 +101,18 @@ export class PassedWrites {
   /** As `CommitLog.admit`. */
   admit(write: NumberedWrite, lockKeys: readonly string[]): void {
     const refused = this.#sessions.get(write.session)?.refused;
-    if (refused === undefined || refused.size === 0 || !this.#deps.isUndecided(write)) return;
+    if (refused === undefined || refused.size === 0 || !this.#deps.canPropose(write)) return;
     const nowMs = this.#clock.monotonicMs();
-    for (const passed of earlierWrites(refused, write, lockKeys)) {
-      const isAwaited = nowMs - (passed.heldSinceMs ??= nowMs) < HOLD_MS;
-      if (isAwaited && passed.write.sequence >= write.floor) throw refusedBehindOther();
-      this.#close(passed, write.floor);
+    for (const tracked of earlierWrites(refused, write, lockKeys)) {
+      const isRetryExpected = nowMs - (tracked.blockingSinceMs ??= nowMs) < BLOCK_MS;
+      if (isRetryExpected && tracked.write.sequence >= write.floor) throw blockedByEarlierError();
+      this.#cancel(tracked, write.floor);
     }
   }
 
   /** As `CommitLog.passOver`. */
-  pass(write: NumberedWrite, lockKeys: readonly string[], isRefused: boolean): void {
-    if (lockKeys.length === 0 || !this.#deps.isUndecided(write)) return;
+  passOver(write: NumberedWrite, lockKeys: readonly string[], isRefused: boolean): void {
+    if (lockKeys.length === 0 || !this.#deps.canPropose(write)) return;
     this.#add({ write, lockKeys: lockKeys.length <= KEYS_MAX ? lockKeys : ANY_KEYS, isRefused });
   }
 
@@ -121,14 +121,14 @@ export class PassedWrites {
    * closed at once. Otherwise the next write of the session closes it.
    */
   end(write: NumberedWrite): void {
-    if (!this.#deps.isUndecided(write)) return;
-    if (!this.#deps.hasLater(write)) return this.closeWithNext(write);
+    if (!this.#deps.canPropose(write)) return;
+    if (!this.#deps.hasLater(write)) return this.cancelBeforeNext(write);
     this.#forget(write);
-    this.#deps.close(write);
+    this.#deps.cancel(write);
   }
 
   /** Has the next write of the session close this one. */
-  closeWithNext(write: NumberedWrite): void {
+  cancelBeforeNext(write: NumberedWrite): void {
     this.#add({ write, lockKeys: ANY_KEYS, isRefused: false });
   }
 
@@ -138,34 +138,34 @@ export class PassedWrites {
    */
   overtake(write: NumberedWrite, lockKeys: readonly string[]): void {
     const session = this.#sessions.get(write.session);
-    if (session === undefined || !this.#deps.isUndecided(write)) return;
+    if (session === undefined || !this.#deps.canPropose(write)) return;
     this.#forget(write);
-    for (const passed of earlierWrites(session.others, write, lockKeys))
-      this.#close(passed, write.floor);
+    for (const tracked of earlierWrites(session.others, write, lockKeys))
+      this.#cancel(tracked, write.floor);
   }
 
-  #close(passed: Passed, floor: number): void {
-    const { write } = passed;
-    this.#remove(passed);
-    if (write.sequence >= floor && this.#deps.isUndecided(write)) this.#deps.close(write);
+  #cancel(tracked: TrackedWrite, floor: number): void {
+    const { write } = tracked;
+    this.#remove(tracked);
+    if (write.sequence >= floor && this.#deps.canPropose(write)) this.#deps.cancel(write);
   }
 
-  #add(passed: Passed): void {
-    const { write, lockKeys } = passed;
+  #add(tracked: TrackedWrite): void {
+    const { write, lockKeys } = tracked;
     this.#forget(write);
     const session = this.#sessions.get(write.session) ?? newSession();
     this.#sessions.set(write.session, session);
-    session.bySequence.set(write.sequence, passed);
-    const byKey = passed.isRefused ? session.refused : session.others;
+    session.bySequence.set(write.sequence, tracked);
+    const byKey = tracked.isRefused ? session.refused : session.others;
     for (const key of lockKeys) {
-      const ofKey = byKey.get(key);
-      if (ofKey === undefined) byKey.set(key, [passed]);
-      else ofKey.splice(countBefore(ofKey, write.sequence), 0, passed);
+      const writesOfKey = byKey.get(key);
+      if (writesOfKey === undefined) byKey.set(key, [tracked]);
+      else writesOfKey.splice(countBefore(writesOfKey, write.sequence), 0, tracked);
     }
     const account = this.#accounts.get(write.owner) ?? { writes: new Set(), bytes: 0 };
     this.#accounts.set(write.owner, account);
-    account.writes.add(passed);
-    this.#charge(account, bytesOf(passed));
+    account.writes.add(tracked);
+    this.#charge(account, bytesOf(tracked));
     if (this.#bytes > BYTES_MAX) this.#evict();
   }
 
@@ -186,27 +186,27 @@ export class PassedWrites {
     const keptBytes = largest.bytes / 2;
     for (const oldest of largest.writes) {
       if (largest.bytes <= keptBytes) return;
-      this.#close(oldest, 0);
+      this.#cancel(oldest, 0);
     }
   }
 
-  #remove(passed: Passed | undefined): void {
-    if (passed === undefined) return;
-    const { write, lockKeys } = passed;
+  #remove(tracked: TrackedWrite | undefined): void {
+    if (tracked === undefined) return;
+    const { write, lockKeys } = tracked;
     const session = this.#sessions.get(write.session)!;
     session.bySequence.delete(write.sequence);
     if (session.bySequence.size === 0) this.#sessions.delete(write.session);
-    const byKey = passed.isRefused ? session.refused : session.others;
+    const byKey = tracked.isRefused ? session.refused : session.others;
     for (const key of lockKeys) {
-      const ofKey = byKey.get(key)!;
-      if (ofKey[0] === passed) ofKey.shift(); // unlike `splice`, it need not move the others
-      else ofKey.splice(countBefore(ofKey, write.sequence), 1);
-      if (ofKey.length === 0) byKey.delete(key);
+      const writesOfKey = byKey.get(key)!;
+      if (writesOfKey[0] === tracked) writesOfKey.shift(); // unlike `splice`, it need not move the others
+      else writesOfKey.splice(countBefore(writesOfKey, write.sequence), 1);
+      if (writesOfKey.length === 0) byKey.delete(key);
     }
     const account = this.#accounts.get(write.owner)!;
-    account.writes.delete(passed);
+    account.writes.delete(tracked);
     if (account.writes.size === 0) this.#accounts.delete(write.owner);
-    this.#charge(account, -bytesOf(passed));
+    this.#charge(account, -bytesOf(tracked));
   }
 
   #charge(account: Account, bytes: number): void {
@@ -219,7 +219,7 @@ function newSession(): Session {
   return { bySequence: new Map(), refused: new Map(), others: new Map() };
 }
 
-function bytesOf({ lockKeys }: Passed): number {
+function bytesOf({ lockKeys }: TrackedWrite): number {
   return lockKeys.reduce((bytes, key) => bytes + key.length + KEY_BYTES, 0);
 }
 
@@ -231,17 +231,18 @@ function* earlierWrites(
   byKey: ByKey,
   { sequence }: NumberedWrite,
   lockKeys: readonly string[],
-): Generator<Passed, void, undefined> {
+): Generator<TrackedWrite, void, undefined> {
   for (const keys of [ANY_KEYS, lockKeys]) {
     for (const key of keys) {
-      const ofKey = byKey.get(key) ?? [];
-      while (ofKey.length > 0 && ofKey[0]!.write.sequence < sequence) yield ofKey[0]!;
+      const writesOfKey = byKey.get(key) ?? [];
+      while (writesOfKey.length > 0 && writesOfKey[0]!.write.sequence < sequence)
+        yield writesOfKey[0]!;
     }
   }
 }
 
 /** The number of writes in a sorted list that have a lower sequence. */
-function countBefore(sorted: readonly Passed[], sequence: number): number {
+function countBefore(sorted: readonly TrackedWrite[], sequence: number): number {
   let low = 0;
   let high = sorted.length;
   while (low < high) {
@@ -253,7 +254,7 @@ function countBefore(sorted: readonly Passed[], sequence: number): number {
 }
 
 /** Clients repeat the writes that get this code in the order of their calls. */
-function refusedBehindOther(): Error {
+function blockedByEarlierError(): Error {
   const message =
     "an earlier write to the same key was refused, and must be retried first; try again";
   return protocolError("OVERLOADED", message);

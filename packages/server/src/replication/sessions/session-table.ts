@@ -6,8 +6,9 @@ import { type Command } from "../command.ts";
 
 /** A session expires after this time without a write. */
 const IDLE_MS = 3_600_000;
-const ANY_MS = 2_000_000_000_000;
-const IDLE_TICKS: Timestamp = timestampFromMs(ANY_MS + IDLE_MS) - timestampFromMs(ANY_MS);
+const REFERENCE_MS = 2_000_000_000_000;
+const IDLE_TICKS: Timestamp =
+  timestampFromMs(REFERENCE_MS + IDLE_MS) - timestampFromMs(REFERENCE_MS);
 /** Beyond this many sessions one is evicted. With their records they take a few MB. */
 const SESSIONS_MAX = 10_000;
 /** Records that may accumulate before a session drops those below its floor. */
@@ -33,7 +34,7 @@ export class SessionState {
   highest = 0;
   /** The timestamp of the session's latest command. */
   lastTs: Timestamp;
-  isForgotten = false;
+  isRemoved = false;
   /** Pairs of sequence and version, in log order. Some may be below the floor. */
   #records: number[] = [];
   #pruneAt = 2 * PRUNE_RECORDS;
@@ -54,7 +55,7 @@ export class SessionState {
   }
 
   /** Whether the session has expired at this timestamp. */
-  isIdleAt(timestamp: Timestamp): boolean {
+  isExpiredAt(timestamp: Timestamp): boolean {
     return timestamp - this.lastTs >= IDLE_TICKS;
   }
 
@@ -68,7 +69,7 @@ export class SessionState {
     return undefined;
   }
 
-  note({ sequence, floor, timestamp }: Command, version: Timestamp): void {
+  record({ sequence, floor, timestamp }: Command, version: Timestamp): void {
     this.lastTs = timestamp;
     if (floor > this.floor) this.floor = floor;
     if (sequence > this.highest) this.highest = sequence;
@@ -144,8 +145,8 @@ export class SessionTable {
     }
     const session = this.#sessions.get(id);
     if (session === undefined) return; // it was dropped while the command was in flight
-    if (batch.length > 0) session.note(command, timestamp);
-    else if (session.find(sequence) === undefined) session.note(command, NO_EFFECT);
+    if (batch.length > 0) session.record(command, timestamp);
+    else if (session.find(sequence) === undefined) session.record(command, NO_EFFECT);
   }
 
   encode(): Uint8Array {
@@ -184,9 +185,9 @@ export class SessionTable {
 
   #open(timestamp: Timestamp, owner: number | undefined): void {
     for (const session of this.#sessions.values()) {
-      if (session.isIdleAt(timestamp)) this.#forget(session);
+      if (session.isExpiredAt(timestamp)) this.#remove(session);
     }
-    if (this.#sessions.size >= SESSIONS_MAX) this.#forget(this.#dispensable());
+    if (this.#sessions.size >= SESSIONS_MAX) this.#remove(this.#sessionToEvict());
     const session = new SessionState(timestamp, timestamp);
     if (owner !== undefined) session.setOwner(owner);
     this.#sessions.set(timestamp, session);
@@ -197,7 +198,7 @@ export class SessionTable {
    * opens thousands of sessions evicts only its own. Anybody may sign up many times, so all ruled JWTs count as one
    * owner, and among them the subject with the most sessions loses one.
    */
-  #dispensable(): SessionState {
+  #sessionToEvict(): SessionState {
     const ofOwner = largestGroup(
       this.#sessions.values(),
       (each) => each.isOfRuledJwt || each.owner,
@@ -206,8 +207,8 @@ export class SessionTable {
     return ofSubject.reduce((idlest, each) => (each.lastTs < idlest.lastTs ? each : idlest));
   }
 
-  #forget(session: SessionState): void {
-    session.isForgotten = true;
+  #remove(session: SessionState): void {
+    session.isRemoved = true;
     this.#sessions.delete(session.id);
   }
 }
@@ -269,11 +270,11 @@ export class SessionFile {
     const file = await disk.open(this.#path, { readOnly: true });
     try {
       const bytes = new Uint8Array(await file.size());
-      if (bytes.length <= CHECKSUM_BYTES) throw this.#damaged();
+      if (bytes.length <= CHECKSUM_BYTES) throw this.#damagedError();
       await readFullyAt(file, bytes, 0);
       const content = bytes.subarray(CHECKSUM_BYTES);
       const checksum = new DataView(bytes.buffer).getUint32(0, true);
-      if (checksum !== crc32(content)) throw this.#damaged();
+      if (checksum !== crc32(content)) throw this.#damagedError();
       table.restore(content);
     } finally {
       await file.close();
@@ -284,7 +285,7 @@ export class SessionFile {
     return `${this.#directory}/sessions`;
   }
 
-  #damaged(): Error {
+  #damagedError(): Error {
     const message =
       `${this.#path} is damaged, so the node cannot tell which writes were applied; ` +
       "remove the node's data, and rejoin it to the cluster";

@@ -44,13 +44,13 @@ export class WriteClaims {
     // Writes nearly always arrive in order. A sequence above all earlier ones cannot be known, so the search is
     // skipped.
     if (sequence <= claims.highest || sequence <= session.highest) {
-      if (this.#isKnown(claims, sequence)) throw writeKnown(write);
+      if (this.#isKnown(claims, sequence)) throw duplicateWriteError(write);
     }
     // The floor in the table moves only when a write is executed. If the count of records alone could refuse a write, a
     // full session would be refused forever. So the write's own floor is checked too.
     const isFarAhead = sequence - write.floor >= RECORDS_MAX;
-    if (isFarAhead && session.recordCount >= RECORDS_MAX) throw tooManyRecords();
-    this.#note(claims, sequence);
+    if (isFarAhead && session.recordCount >= RECORDS_MAX) throw tooManyRecordsError();
+    this.#addClaim(claims, sequence);
   }
 
   /**
@@ -60,12 +60,12 @@ export class WriteClaims {
    */
   requireNew(write: NumberedWrite): void {
     const claims = this.#claimsOf(write, this.#table.lastTs);
-    if (this.#isKnown(claims, write.sequence)) throw writeKnown(write);
+    if (this.#isKnown(claims, write.sequence)) throw duplicateWriteError(write);
   }
 
   /** Notes that a write is aborted: no copy of it is proposed after this. @throws {KvsError} `SESSION_EXPIRED`. */
-  close(write: NumberedWrite, version: Timestamp): void {
-    this.#note(this.#claimsOf(write, version), write.sequence);
+  cancel(write: NumberedWrite, version: Timestamp): void {
+    this.#addClaim(this.#claimsOf(write, version), write.sequence);
   }
 
   /**
@@ -80,12 +80,12 @@ export class WriteClaims {
   }
 
   /** Whether `claim` would take the write: its session is alive and its caller's, and no copy is known. */
-  isUndecided(write: NumberedWrite): boolean {
+  canPropose(write: NumberedWrite): boolean {
     const { sequence } = write;
     const session = this.#table.get(write.session);
     if (session === undefined || session.owner !== write.owner) return false;
-    if (session.isIdleAt(this.#table.lastTs) || sequence < session.floor) return false;
-    const claims = this.#claims.get(write.session) ?? this.#begin(write);
+    if (session.isExpiredAt(this.#table.lastTs) || sequence < session.floor) return false;
+    const claims = this.#claims.get(write.session) ?? this.#createClaims(write);
     return sequence > Math.max(claims.highest, session.highest) || !this.#isKnown(claims, sequence);
   }
 
@@ -107,12 +107,12 @@ export class WriteClaims {
   }
 
   #claimsOf(write: NumberedWrite, version: Timestamp): Claims {
-    const claims = this.#claims.get(write.session) ?? this.#begin(write);
+    const claims = this.#claims.get(write.session) ?? this.#createClaims(write);
     const { session } = claims;
     // To all but its owner a session looks like one that does not exist.
-    if (session.owner !== write.owner) throw sessionExpired(write);
-    if (session.isForgotten || session.isIdleAt(version)) throw sessionExpired(write);
-    if (write.sequence < session.floor) throw answeredBefore(write);
+    if (session.owner !== write.owner) throw sessionExpiredError(write);
+    if (session.isRemoved || session.isExpiredAt(version)) throw sessionExpiredError(write);
+    if (write.sequence < session.floor) throw belowFloorError(write);
     return claims;
   }
 
@@ -120,7 +120,7 @@ export class WriteClaims {
     return sequences.includes(sequence) || session.find(sequence) !== undefined;
   }
 
-  #note(claims: Claims, sequence: number): void {
+  #addClaim(claims: Claims, sequence: number): void {
     claims.sequences.push(sequence);
     if (sequence > claims.highest) claims.highest = sequence;
     if (claims.sequences.length < claims.pruneAt) return;
@@ -129,11 +129,11 @@ export class WriteClaims {
     claims.pruneAt = 2 * Math.max(PRUNE_CLAIMS, claims.sequences.length);
   }
 
-  #begin(write: NumberedWrite): Claims {
+  #createClaims(write: NumberedWrite): Claims {
     const session = this.#table.get(write.session);
-    if (session === undefined) throw sessionExpired(write);
+    if (session === undefined) throw sessionExpiredError(write);
     if (this.#claims.size >= SESSIONS_KEPT) {
-      for (const [id, each] of this.#claims) if (each.session.isForgotten) this.#claims.delete(id);
+      for (const [id, each] of this.#claims) if (each.session.isRemoved) this.#claims.delete(id);
     }
     const claims = { session, sequences: [], highest: 0, pruneAt: PRUNE_CLAIMS };
     this.#claims.set(write.session, claims);
@@ -142,7 +142,7 @@ export class WriteClaims {
 }
 
 /** The session is unknown. A write that was sent only once certainly had no effect. */
-function sessionExpired({ session, isRepeated }: NumberedWrite): Error {
+function sessionExpiredError({ session, isRepeated }: NumberedWrite): Error {
   const message = isRepeated
     ? "the session of this write has expired, so it is unknown whether the " +
       "write took effect; read the data before you retry it"
@@ -151,17 +151,17 @@ function sessionExpired({ session, isRepeated }: NumberedWrite): Error {
   return protocolError("SESSION_EXPIRED", message, { outcome, details: { session } });
 }
 
-export function answeredBefore({ session, sequence }: NumberedWrite): Error {
+export function belowFloorError({ session, sequence }: NumberedWrite): Error {
   const message = `write ${sequence} of the session has already received a response, and is not executed again`;
   return protocolError("SESSION_EXPIRED", message, { outcome: "unknown", details: { session } });
 }
 
-export function writeKnown({ session, sequence }: NumberedWrite): Error {
+export function duplicateWriteError({ session, sequence }: NumberedWrite): Error {
   const message = `write ${sequence} of the session is a duplicate; the result of the first request applies`;
   return serverError("SERVER_WRITE_KNOWN", message, { details: { session, sequence } });
 }
 
-function tooManyRecords(): Error {
+function tooManyRecordsError(): Error {
   const message =
     `${RECORDS_MAX} writes of this session are held up by an earlier ` +
     "write that has no response yet; try again later";

@@ -1,14 +1,14 @@
 import { type NumberedWrite } from "@kvs/protocol";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { PassedWrites } from "../../../src/replication/sessions/no-effect-writes.ts";
+import { NoEffectWrites } from "../../../src/replication/sessions/no-effect-writes.ts";
 
 test("refused writes of one key are admitted again in order, without each visiting all the others", () => {
   const { clock } = new Simulation({ seed: 1 }).addHost("host").environment;
-  const passed = new PassedWrites(clock, {
-    isUndecided: () => true,
+  const noEffectWrites = new NoEffectWrites(clock, {
+    canPropose: () => true,
     hasLater: () => false,
-    close() {},
+    cancel() {},
   });
   let readCount = 0;
   const writes = Array.from({ length: 500 }, (_, sequence) =>
@@ -16,15 +16,16 @@ test("refused writes of one key are admitted again in order, without each visiti
       get: () => (readCount++, sequence),
     }),
   );
-  for (const at of writes.keys()) passed.pass(writes[(at * 77) % writes.length]!, ["hot"], true);
-  passed.pass(writes[250]!, ["hot"], true);
+  for (const at of writes.keys())
+    noEffectWrites.passOver(writes[(at * 77) % writes.length]!, ["hot"], true);
+  noEffectWrites.passOver(writes[250]!, ["hot"], true);
 
-  expect(() => passed.admit(writes[1]!, ["hot"])).toThrow("must be retried first");
+  expect(() => noEffectWrites.admit(writes[1]!, ["hot"])).toThrow("must be retried first");
   for (const write of writes) {
-    passed.admit(write, ["hot"]);
-    passed.overtake(write, ["hot"]);
+    noEffectWrites.admit(write, ["hot"]);
+    noEffectWrites.overtake(write, ["hot"]);
   }
 
-  expect(passed.has(writes[0]!)).toBe(false);
+  expect(noEffectWrites.has(writes[0]!)).toBe(false);
   expect(readCount).toBeLessThan(40 * writes.length);
 });

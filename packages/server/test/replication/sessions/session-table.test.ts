@@ -67,11 +67,11 @@ test("a session ends when the log is an hour past its last write, and no clock m
   const late = timestampFromMs(BEGIN_MS + HOUR_MS);
   table.apply(command(HOUR_MS / 2, { session: busy, sequence: 1, floor: 1 }));
 
-  expect(table.get(idle)!.isIdleAt(late - 1)).toBe(false);
-  expect(table.get(idle)!.isIdleAt(late)).toBe(true);
+  expect(table.get(idle)!.isExpiredAt(late - 1)).toBe(false);
+  expect(table.get(idle)!.isExpiredAt(late)).toBe(true);
   open(table, HOUR_MS);
   expect(table.get(idle)).toBeUndefined();
-  expect(table.get(busy)!.isIdleAt(late)).toBe(false);
+  expect(table.get(busy)!.isExpiredAt(late)).toBe(false);
 });
 
 test("of too many sessions the one goes that was idle for longest", () => {

@@ -32,7 +32,7 @@ function execute(sequence: number, floor = 1): void {
 test.each([
   ["proposed in this term", claim],
   ["executed in an earlier term", execute],
-  ["given up", (sequence: number) => claims.close(write(sequence), table.lastTs + 1)],
+  ["given up", (sequence: number) => claims.cancel(write(sequence), table.lastTs + 1)],
 ])("writes that were %s in any order are refused, and one between them is not", (_, make) => {
   make(3);
   make(1);
