@@ -28,7 +28,7 @@ import { CATALOG_TREE } from "../trees/forest.ts";
 import { type KeptHistory } from "../trees/history.ts";
 import { type HistorySize } from "../maintenance/history-limit.ts";
 import { HotCopy, type HotCopyOptions, writeCopy } from "../copies/hot-copy.ts";
-import { encryptExisting } from "../keys/encrypt-existing.ts";
+import { encryptExisting } from "./encrypt-existing.ts";
 import { type RotatedKeys } from "../keys/key-ring-rotation.ts";
 import { type KeyInfo } from "../keys/key-ring.ts";
 import { openEngine, requireStore } from "./open-store.ts";

@@ -15,11 +15,11 @@
  */
 import { CopyOnWriteDisk, type Environment, assert } from "@kvs/env/internal";
 import { storePaths } from "../base/store-files.ts";
-import type { StoreDependencies } from "../store/store-lifecycle.ts";
+import type { StoreDependencies } from "./store-lifecycle.ts";
 import { removeTemporaryFiles } from "../base/temporary-file.ts";
 import { txnError } from "../base/txn-error.ts";
-import type { KeyRotation } from "./key-ring-rotation.ts";
-import { FIRST_KEY_ID, type KeyRing, readRing } from "./key-ring.ts";
+import type { KeyRotation } from "../keys/key-ring-rotation.ts";
+import { FIRST_KEY_ID, type KeyRing, readRing } from "../keys/key-ring.ts";
 
 /**
  * Removes all plain text from the files of a store that has keys. Usually there is nothing to do.
