@@ -22,8 +22,7 @@ export { writeCopy } from "./copies/hot-copy.ts";
 export { type RowPosition, digestRows } from "./store/row-digest.ts";
 export { refuseForeignData, refuseServerFolder } from "./base/foreign-data.ts";
 export { HISTORY_MS_MAX } from "./trees/history.ts";
-export { isFullyEncrypted } from "./store/encrypt-existing.ts";
-export { dataKeysOf, listKeys } from "./keys/key-ring.ts";
+export { dataKeysOf, listKeys, isFullyEncrypted } from "./keys/key-ring.ts";
 export { IdleLog, RECLAIM_LOOK_MS } from "./maintenance/space-reclaimer.ts";
 export { recordKindName } from "./log/engine-record.ts";
 export {

@@ -52,7 +52,26 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   pager: pure(["env", "codec"], { areas: [wiring("env")] }),
   wal: pure(["env", "codec"], { areas: [wiring("env")] }),
   btree: pure(["env", "codec", "pager"], { areas: [wiring("pager")] }),
-  txn: pure(["env", "codec", "pager", "wal", "btree"], { areas: [wiring()] }),
+  txn: pure(["env", "codec", "pager", "wal", "btree"], {
+    areas: [wiring()],
+    folders: [
+      // The parts of the store.
+      ["base"],
+      ["log"],
+      ["trees"],
+      ["recovery"],
+      ["apply"],
+      ["maintenance"],
+      ["keys"],
+      ["copies"],
+      // `Store`, which assembles them.
+      ["store"],
+      // Transactions on top of a store.
+      ["isolation"],
+      ["commit"],
+      ["transactions"],
+    ],
+  }),
   archive: pure(["env", "codec", "txn"], {
     areas: [{ ...wiring("env", "codec", "txn"), externals: ["node:*", "croner"] }],
   }),

@@ -20,11 +20,11 @@ import { type ActiveBatch, NO_START, RECORD_COMMIT } from "../log/engine-record.
 import { type Forest, type TreeHandle } from "../trees/forest.ts";
 import { type MiniTransaction } from "../log/mini-transaction.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
+import { SLICE_LOG_BYTES } from "../log/space-reservation.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 
 /** Rows, and bytes of log, after which a batch lets the event loop run: about 2 ms. */
 const SLICE_ROWS = 256;
-export const SLICE_LOG_BYTES: number = 1 << 20;
 /** Bytes of values compressed in one turn: about two milliseconds. */
 const SLICE_PACKED_BYTES: number = 512 << 10;
 /** After so many rows in a row have gone into one leaf, the next ones are offered to a bulk insert. */

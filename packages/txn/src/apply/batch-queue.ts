@@ -6,7 +6,6 @@ import { type ApplicationState, type BatchApplication } from "./batch-applicatio
 import { BATCH_BYTES_MAX, BatchReader, MUTATION_DELETE } from "../base/batch-format.ts";
 import { type BatchRun, type StampedBatch, endOfRun } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "../log/space-reservation.ts";
-import { type CommitListener } from "../store/commit-log.ts";
 import { type Forest } from "../trees/forest.ts";
 import { type LiveUndo } from "../recovery/undo.ts";
 import { type LogSync } from "../log/log-sync.ts";
@@ -15,7 +14,7 @@ import { type Published, type Publisher } from "../log/publisher.ts";
 import { CountingClock, type Timestamp, type TimestampSource } from "../base/timestamp.ts";
 import { txnError, withoutEffect } from "../base/txn-error.ts";
 
-type ApplyListener = Pick<CommitListener, "onApplied">;
+type ApplyListener = { onApplied(): void };
 
 /** Batches that wait for their turn hold so many bytes at most: two of the longest. */
 export const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;

@@ -7,8 +7,6 @@
  */
 import { decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec/internal";
 import { type Environment, isKvsError, readFile, replaceFile } from "@kvs/env/internal";
-import type { KeyRing } from "../keys/key-ring.ts";
-import type { StoreOptions } from "../store/store-options.ts";
 
 export interface StreamSettings {
   readonly holdBytes: number;
@@ -16,14 +14,22 @@ export interface StreamSettings {
   readonly hasReader: boolean;
 }
 
+/** The members of `StoreOptions` that decide whether a store retains commits. */
+interface StreamOptions {
+  readonly path: string;
+  readonly commitStream?: { readonly holdBytes: number } | false;
+  readonly readOnly: boolean;
+  readonly isReplicated: boolean;
+}
+
 /** Returns how this open keeps commits, or `undefined` if it keeps none. Call it under the store's lock. */
 export async function findStreamSettings(
   environment: Environment,
-  { path, commitStream, readOnly, isReplicated }: StoreOptions,
-  keys: KeyRing | undefined,
+  { path, commitStream, readOnly, isReplicated }: StreamOptions,
+  keys: { readonly isAllSealed: boolean } | undefined,
 ): Promise<StreamSettings | undefined> {
   if (commitStream) return { holdBytes: commitStream.holdBytes, hasReader: true };
-  if (readOnly === true || isReplicated === true) return undefined;
+  if (readOnly || isReplicated) return undefined;
   const holdBytes = await readHoldBytes(environment, path);
   if (holdBytes === undefined) return undefined;
   // The log of a store that is being encrypted has plain text, which must not be kept.

@@ -6,15 +6,17 @@ import {
   isKvsError,
   yieldTurn,
 } from "@kvs/env/internal";
-import type { Commit, CommitDependency, CommitLog, WriteNumber } from "../store/commit-log.ts";
+import type {
+  Commit,
+  CommitDependency,
+  CommitLog,
+  WriteNumber,
+  LockKeySet,
+  WrittenKeys,
+} from "../store/commit-log.ts";
 import type { Timestamp } from "../base/timestamp.ts";
 import type { TreeKey } from "./evaluation.ts";
-import {
-  type LockKeySet,
-  SEPARATE_LOCKS_MAX,
-  type WrittenKeys,
-  lockKeyIn,
-} from "../isolation/lock-key.ts";
+import { SEPARATE_LOCKS_MAX, lockKeyIn } from "../isolation/lock-key.ts";
 import type { LockOwner, LockTable } from "../isolation/lock-table.ts";
 import type { CallSite, Requester } from "../isolation/lock-wait.ts";
 import type { Proposal, ProposedRows } from "./proposed-rows.ts";

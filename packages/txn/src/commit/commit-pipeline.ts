@@ -61,6 +61,7 @@ import {
   type CommitLog,
   NO_KEYS,
   type WriteNumber,
+  type WrittenKeys,
 } from "../store/commit-log.ts";
 import { withSpans } from "./commit-spans.ts";
 import type { Timestamp } from "../base/timestamp.ts";
@@ -88,26 +89,22 @@ import {
   secondaryLockKey,
 } from "./evaluation.ts";
 import type { HotKeys } from "./hot-keys.ts";
-import {
-  SEPARATE_LOCKS_MAX,
-  SLICE_KEYS,
-  type WrittenKeys,
-  lockKeyOf,
-  lockKeySetOf,
-} from "../isolation/lock-key.ts";
+import { SEPARATE_LOCKS_MAX, SLICE_KEYS, lockKeyOf, lockKeySetOf } from "../isolation/lock-key.ts";
 import type { LockTable } from "../isolation/lock-table.ts";
 import type { CallSite } from "../isolation/lock-wait.ts";
 import { encodePreparedRow, writeOne } from "./prepared-format.ts";
-import type { Preparation } from "../transactions/prepared-transactions.ts";
 import type { ProposedRows } from "./proposed-rows.ts";
 import { type Footprint, guardedBy } from "../isolation/read-set.ts";
 import type { RewriteMemory } from "./rewrite-memory.ts";
-import type { Transaction } from "../transactions/transaction.ts";
-import type { CommittingTransaction } from "../transactions/transaction-context.ts";
 import { conflictError, describeLockKey, endedError } from "../isolation/transaction-error.ts";
 import type { QueuePosition, WriteOrder } from "./write-order.ts";
 import type { WriteMemory } from "../isolation/write-set.ts";
 import { withoutEffect } from "../base/txn-error.ts";
+import type {
+  CommittingTransaction,
+  Preparation,
+  TransactionOwner,
+} from "./committing-transaction.ts";
 
 /** A longer batch is handed over as it was encoded, and not copied. */
 const LONG_BATCH_BYTES: number = 1 << 20;
@@ -187,7 +184,7 @@ export class CommitPipeline {
 
   /** Commits a transaction: see `Transaction.commit`. */
   async commit(
-    transaction: Transaction,
+    transaction: TransactionOwner,
     number?: WriteNumber,
   ): Promise<{ readonly version: Timestamp }> {
     const committing = transaction.beginCommit();
@@ -353,7 +350,7 @@ export class CommitPipeline {
 
   /** Waits until the writes that were called earlier are proposed. The caller clears `waitsForTurn` afterwards. */
   #untilFirst(
-    owner: AutocommitWrite | Transaction,
+    owner: AutocommitWrite | TransactionOwner,
     position: QueuePosition | undefined,
     batchBytes: number,
   ): Promise<void> | undefined {
@@ -416,7 +413,7 @@ export class CommitPipeline {
     if (owner.abortReason !== undefined) throw owner.abortReason;
   }
 
-  async #lockEach(owner: Transaction, lockKeys: Iterable<string>): Promise<void> {
+  async #lockEach(owner: TransactionOwner, lockKeys: Iterable<string>): Promise<void> {
     const waits: Promise<void>[] = [];
     for (const lockKey of lockKeys) {
       const waiting = this.lockFor(owner, lockKey);
@@ -427,7 +424,7 @@ export class CommitPipeline {
   }
 
   /** Locks one key for a transaction. A pessimistic one calls this as it writes. `undefined` if it holds the lock now. */
-  lockFor(owner: Transaction, key: string): Promise<void> | undefined {
+  lockFor(owner: TransactionOwner, key: string): Promise<void> | undefined {
     const { locks, callSite } = this.#deps;
     // Only a deadlock names the site, and a transaction without locks causes none.
     const site = owner.heldKeys && callSite;
@@ -653,7 +650,7 @@ export class CommitPipeline {
   // Stages: apply and sync, or replicate and apply. The log does the work, and its early news starts fast path B.
 
   /** A local log has applied the batch, and will sync it. Autocommit writes can read it from the store. */
-  #applied(owner: AutocommitWrite | Transaction): void {
+  #applied(owner: AutocommitWrite | TransactionOwner): void {
     if (!this.#deps.shortcuts["commit-following"].isOn) return;
     owner.canBeFollowed = true;
     this.#deps.locks.passToNextWriters(owner);
@@ -766,7 +763,7 @@ export interface CommitPipelineDependencies {
   /** Whether no transaction is open or prepared, and no range is watched. */
   readonly isUnobserved: () => boolean;
   /** Counts a conflict, and returns the error to throw. */
-  readonly conflict: (transaction: Transaction, found: FoundConflict) => KvsError;
+  readonly conflict: (transaction: TransactionOwner, found: FoundConflict) => KvsError;
   /** Called when an autocommit write has ended, so that the conflict window can be trimmed. */
   readonly onEnded: () => void;
 }
@@ -780,7 +777,7 @@ interface EncodedWrite {
 interface Proposal extends Pick<Commit, "batch" | "keys"> {
   readonly number?: WriteNumber | undefined;
   /** The holder of the locks, if others may follow it. */
-  readonly owner?: AutocommitWrite | Transaction;
+  readonly owner?: AutocommitWrite | TransactionOwner;
   readonly history?: Commit["history"];
 }
 

@@ -23,8 +23,7 @@ import { type Clock } from "@kvs/env";
 import { type ConflictWindow } from "../isolation/conflict-window.ts";
 import { type PointRead } from "../isolation/filtered-reads.ts";
 import { type LockTable } from "../isolation/lock-table.ts";
-import { type CommittingTransaction } from "../transactions/transaction-context.ts";
-import { type Transaction } from "../transactions/transaction.ts";
+import type { CommittingTransaction, TransactionOwner } from "./committing-transaction.ts";
 
 /** More than one transaction meets before its retry has reserved all that it reads: see retries.ts. */
 const CONFLICTS_MIN = 4;
@@ -76,7 +75,7 @@ export class HotKeys {
   readonly #deps: HotKeysDependencies;
   /** By lock key, in the order of their latest conflicts. */
   readonly #keys = new Map<string, ContendedKey>();
-  readonly #readers = new Map<Transaction, Reader>();
+  readonly #readers = new Map<TransactionOwner, Reader>();
 
   constructor(deps: HotKeysDependencies) {
     this.#deps = deps;
@@ -98,7 +97,7 @@ export class HotKeys {
   }
 
   /** An open transaction has read this key, and its commit will be validated against that. */
-  noteRead(transaction: Transaction, lockKey: string, part?: PointRead): void {
+  noteRead(transaction: TransactionOwner, lockKey: string, part?: PointRead): void {
     const key = this.#keys.size === 0 ? undefined : this.#recent(lockKey);
     if (key === undefined || key.conflictCount < CONFLICTS_MIN) return;
     if (this.#deps.locks.holds(transaction, lockKey)) return;
@@ -109,7 +108,7 @@ export class HotKeys {
   }
 
   /** Rule 1: a hot key that the transaction has read, and that another has written since. */
-  changedRead(transaction: Transaction): string | undefined {
+  changedRead(transaction: TransactionOwner): string | undefined {
     const reader = this.#readers.size === 0 ? undefined : this.#readers.get(transaction);
     if (reader === undefined) return undefined;
     const timestamp = transaction.readTimestamp ?? Infinity;
@@ -143,7 +142,7 @@ export class HotKeys {
   }
 
   /** The transaction has proposed its batch, or has ended. A second call does nothing. */
-  release(transaction: Transaction): void {
+  release(transaction: TransactionOwner): void {
     const reader = this.#readers.size === 0 ? undefined : this.#readers.get(transaction);
     if (reader === undefined) return;
     this.#readers.delete(transaction);
@@ -151,7 +150,7 @@ export class HotKeys {
   }
 
   /** A reader that waits for a lock may well wait for the writer. One that commits may be waiting here itself. */
-  #mayCommitSoon(transaction: Transaction): boolean {
+  #mayCommitSoon(transaction: TransactionOwner): boolean {
     if (!transaction.isOpen || !transaction.hasWrites) return false;
     return !this.#deps.locks.isWaiting(transaction) && this.changedRead(transaction) === undefined;
   }

@@ -1,5 +1,5 @@
 import { txnError } from "../base/txn-error.ts";
-import type { WrittenKeys } from "../isolation/lock-key.ts";
+import type { WrittenKeys } from "../store/commit-log.ts";
 
 /** Batches that wait for those before them hold so many bytes at most: two of the longest. */
 const WAITING_BYTES_MAX: number = 128 << 20;

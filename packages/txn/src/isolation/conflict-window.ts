@@ -1,15 +1,10 @@
 import { FreshMap, ManyFields, assert, fairLevel } from "@kvs/env/internal";
 import { type Timestamp } from "../base/timestamp.ts";
 import { ForgottenWrites, type KeySpaces, NO_SPACES } from "./forgotten-writes.ts";
-import {
-  type LockKeyRange,
-  type LockKeySet,
-  isInRange,
-  spaceOfLockKey,
-  treeOfLockKey,
-} from "./lock-key.ts";
+import { type LockKeyRange, isInRange, spaceOfLockKey, treeOfLockKey } from "./lock-key.ts";
 import type { ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
+import type { LockKeySet } from "../store/commit-log.ts";
 
 /** Keys that the window holds at most: some 100 bytes each. Beyond it, only the groups of some keys are remembered. */
 const WINDOW_KEYS_MAX = 200_000;

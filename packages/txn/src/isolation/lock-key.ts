@@ -72,26 +72,6 @@ const KEPT_LENGTH_MAX: number = TREE_CHARACTERS + KEY_BYTES_MAX;
 /** By length. Each is filled before each use in the same call: nothing passes from one call to the next. */
 const lists: (number[] | undefined)[] = [];
 
-/** The lock keys of a large write, which the lock table and the conflict window take and drop as a whole. */
-export interface LockKeySet {
-  readonly size: number;
-  has(lockKey: string): boolean;
-  keys(): Iterable<string>;
-}
-
-/**
- * The rows that one batch writes, as lock keys. A lock key is a row's tree and key, encoded as a
- * string.
- */
-export interface WrittenKeys {
-  readonly lockKeys: readonly string[];
-  /**
-   * The same keys as `lockKeys`, as a set. Present only for a large batch, with more than
-   * `SEPARATE_LOCKS_MAX` keys.
-   */
-  readonly lockKeySet: LockKeySet | undefined;
-}
-
 /** Collects very many lock keys over several turns of the event loop. */
 export async function lockKeySetOf(
   lockKeys: Iterable<string>,

@@ -8,10 +8,11 @@ import {
   endWith,
 } from "@kvs/env/internal";
 import { type DeadlockStep, deadlockError, lockTimeoutError, tooManyWaits } from "./lock-error.ts";
-import { type LockKeySet, SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
+import { SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 import { type CallSite, type LockParty, type LockWait } from "./lock-wait.ts";
 import { Lock, type Wait, WaitSearch } from "./wait-graph.ts";
+import type { LockKeySet } from "../store/commit-log.ts";
 
 /** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
 const LOCK_WAITS_MAX = 100_000;

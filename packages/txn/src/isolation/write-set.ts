@@ -1,11 +1,9 @@
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
 import { type Clock, MemoryBudget, type Soon, type TurnBudget, assert } from "@kvs/env/internal";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../base/batch-format.ts";
-import { type PastWrite } from "../store/commit-log.ts";
+import { type PastWrite, type LockKeySet, type WrittenKeys } from "../store/commit-log.ts";
 import {
   type LockKeyRange,
-  type LockKeySet,
-  type WrittenKeys,
   SEPARATE_LOCKS_MAX,
   isInRange,
   keyOfLockKey,

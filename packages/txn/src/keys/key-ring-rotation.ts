@@ -5,8 +5,7 @@ import { type BatchQueue } from "../apply/batch-queue.ts";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
 import { type LogHolds } from "../log/log-holds.ts";
 import { RECORD_PADDING } from "../log/engine-record.ts";
-import { noteFullyEncrypted } from "../store/encrypt-existing.ts";
-import { FIRST_KEY_ID, type KeyRing } from "./key-ring.ts";
+import { FIRST_KEY_ID, type KeyRing, noteFullyEncrypted } from "./key-ring.ts";
 import { type MiniTransaction, attemptMini } from "../log/mini-transaction.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
 

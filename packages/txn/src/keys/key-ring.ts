@@ -299,6 +299,28 @@ export class KeyRing implements DataKeys {
   }
 }
 
+/**
+ * Returns whether the store in this directory has keys, and no plain text in any of its files.
+ *
+ * @throws {KvsError} The errors of `listKeys`.
+ */
+export async function isFullyEncrypted(environment: Environment, path: string): Promise<boolean> {
+  const ring = await readRing(environment, path);
+  if (ring?.isAllSealed !== true) return false;
+  const hasOnlyFirstKey = ring.nextId === FIRST_KEY_ID + 1;
+  return hasOnlyFirstKey || (await environment.disk.stat(notePath(path))) !== undefined;
+}
+
+/** Durably creates the file that a fully encrypted store needs once its first key is retired. */
+export async function noteFullyEncrypted({ disk }: Environment, path: string): Promise<void> {
+  await (await disk.open(notePath(path), { create: true })).close();
+  await disk.syncDirectory(storePaths(path).log);
+}
+
+function notePath(path: string): string {
+  return `${storePaths(path).log}/encrypted`;
+}
+
 /** The ring's file in a store's directory. */
 export function keyRingPath(directory: string): string {
   return `${directory}/keys`;
@@ -319,7 +341,7 @@ export async function listKeys(
 }
 
 /** Reads a key ring without its master key, and so without authenticating it. @throws As `listKeys`. */
-export async function readRing(
+async function readRing(
   environment: Environment,
   directory: string,
 ): Promise<RingContent | undefined> {

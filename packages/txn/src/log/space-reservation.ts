@@ -1,8 +1,9 @@
 import { type Environment, KvsError, isKvsError } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { SLICE_LOG_BYTES } from "../apply/batch-application.ts";
 
+/** A slice of a batch ends once it has written this much log. */
+export const SLICE_LOG_BYTES: number = 1 << 20;
 /** Log bytes asked for in advance beyond a batch's own: splits along its way. */
 const LOG_RESERVE_BYTES: number = 64 << 10;
 /** Log that a row takes at most beyond its own bytes: the image of its leaf, part of a split. */

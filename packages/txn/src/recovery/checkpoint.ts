@@ -14,7 +14,6 @@ import { type History } from "../trees/history.ts";
 import { type MiniTransaction } from "../log/mini-transaction.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
 import { type Publisher } from "../log/publisher.ts";
-import { type ResolvedStoreOptions } from "../store/store-options.ts";
 import { withoutEffect } from "../base/txn-error.ts";
 
 /** Log that a checkpoint writes. */
@@ -37,7 +36,11 @@ export interface CheckpointerDependencies {
   /** Who still reads the log. */
   readonly holds: LogHolds;
   readonly history?: History;
-  readonly options: Pick<ResolvedStoreOptions, "path" | "checkpointLogBytes" | "segmentBytes">;
+  readonly options: {
+    readonly path: string;
+    readonly checkpointLogBytes: number;
+    readonly segmentBytes: number;
+  };
   /** What the page file's header says now; replaced by each checkpoint. */
   header: PageFileHeader;
 }

@@ -1,7 +1,6 @@
 /** The commit log: what lies below the [commit pipeline](../commit/commit-pipeline.ts), and the commits that it is given. */
 import { type Clock, type KvsError, type Span } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "../base/timestamp.ts";
-import { type WrittenKeys } from "../isolation/lock-key.ts";
 
 /**
  * Makes batches durable, applies them to the store, and makes them visible to readers. It does not
@@ -108,6 +107,26 @@ export interface Commit {
    * traced.
    */
   readonly span?: Span;
+}
+
+/**
+ * The rows that one batch writes, as lock keys. A lock key is a row's tree and key, encoded as a
+ * string.
+ */
+export interface WrittenKeys {
+  readonly lockKeys: readonly string[];
+  /**
+   * The same keys as `lockKeys`, as a set. Present only for a large batch, with more than
+   * `SEPARATE_LOCKS_MAX` keys.
+   */
+  readonly lockKeySet: LockKeySet | undefined;
+}
+
+/** The lock keys of a large write, which the lock table and the conflict window take and drop as a whole. */
+export interface LockKeySet {
+  readonly size: number;
+  has(lockKey: string): boolean;
+  keys(): Iterable<string>;
 }
 
 /**

@@ -13,13 +13,17 @@
  * only while the first key is current. A store with later keys also needs the empty file
  * `log/encrypted`. That file moves and is removed with the log, and 0.2.0 ignores it.
  */
-import { CopyOnWriteDisk, type Environment, assert } from "@kvs/env/internal";
-import { storePaths } from "../base/store-files.ts";
+import { CopyOnWriteDisk, assert } from "@kvs/env/internal";
 import type { StoreDependencies } from "./store-lifecycle.ts";
 import { removeTemporaryFiles } from "../base/temporary-file.ts";
 import { txnError } from "../base/txn-error.ts";
 import type { KeyRotation } from "../keys/key-ring-rotation.ts";
-import { FIRST_KEY_ID, type KeyRing, readRing } from "../keys/key-ring.ts";
+import {
+  FIRST_KEY_ID,
+  type KeyRing,
+  isFullyEncrypted,
+  noteFullyEncrypted,
+} from "../keys/key-ring.ts";
 
 /**
  * Removes all plain text from the files of a store that has keys. Usually there is nothing to do.
@@ -48,28 +52,6 @@ export async function encryptExisting(deps: StoreDependencies): Promise<void> {
   if (ring.currentId !== FIRST_KEY_ID) await noteFullyEncrypted(environment, path);
   if (!ring.isAllSealed) await ring.markRewritten([]);
   trace.event("info", "txn.keys", "the existing data is encrypted", { path });
-}
-
-/**
- * Returns whether the store in this directory has keys, and no plain text in any of its files.
- *
- * @throws {KvsError} The errors of `listKeys`.
- */
-export async function isFullyEncrypted(environment: Environment, path: string): Promise<boolean> {
-  const ring = await readRing(environment, path);
-  if (ring?.isAllSealed !== true) return false;
-  const hasOnlyFirstKey = ring.nextId === FIRST_KEY_ID + 1;
-  return hasOnlyFirstKey || (await environment.disk.stat(notePath(path))) !== undefined;
-}
-
-/** Durably creates the file that a fully encrypted store needs once its first key is retired. */
-export async function noteFullyEncrypted({ disk }: Environment, path: string): Promise<void> {
-  await (await disk.open(notePath(path), { create: true })).close();
-  await disk.syncDirectory(storePaths(path).log);
-}
-
-function notePath(path: string): string {
-  return `${storePaths(path).log}/encrypted`;
 }
 
 /** Step 3. */

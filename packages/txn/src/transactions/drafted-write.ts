@@ -23,7 +23,8 @@ import {
 } from "../commit/evaluation.ts";
 import { SLICE_KEYS, keyOfLockKey } from "../isolation/lock-key.ts";
 import type { Transaction } from "./transaction.ts";
-import type { CommittingTransaction, TransactionContext } from "./transaction-context.ts";
+import type { TransactionContext } from "./transaction-context.ts";
+import type { CommittingTransaction } from "../commit/committing-transaction.ts";
 
 /**
  * The drafts of one write, after which it fails with a conflict. By rule 3, only a catalog that keeps changing, or a conflict
@@ -128,7 +129,10 @@ export class DraftedWrite {
     this.#draft = this.#giveMemory = undefined;
   }
 
-  async #writeOf(draft: CommittingTransaction, lockKeys: Set<string>): Promise<DependentWrite> {
+  async #writeOf(
+    draft: CommittingTransaction<Transaction>,
+    lockKeys: Set<string>,
+  ): Promise<DependentWrite> {
     const { owner, writes, unchecked, catalogs } = draft;
     for (const lockKey of unchecked ?? []) lockKeys.add(lockKey);
     const keys: Uint8Array[] = [];

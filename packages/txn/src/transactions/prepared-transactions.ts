@@ -12,12 +12,7 @@ import type { CommitPipeline } from "../commit/commit-pipeline.ts";
 import { type LockOwner, type LockTable } from "../isolation/lock-table.ts";
 import { type Timestamp, timestampToMs } from "../base/timestamp.ts";
 import { type ConflictWindow } from "../isolation/conflict-window.ts";
-import {
-  type LockKeyRange,
-  SEPARATE_LOCKS_MAX,
-  type WrittenKeys,
-  isInRange,
-} from "../isolation/lock-key.ts";
+import { type LockKeyRange, SEPARATE_LOCKS_MAX, isInRange } from "../isolation/lock-key.ts";
 import {
   GLOBAL_ID_BYTES_MAX,
   type PreparedRow,
@@ -32,6 +27,7 @@ import type { Transaction } from "./transaction.ts";
 import type { TransactionSource } from "./transaction-context.ts";
 import { transactionError } from "../isolation/transaction-error.ts";
 import { FREE_BYTES } from "../isolation/write-set.ts";
+import type { Preparation, Pinned } from "../commit/committing-transaction.ts";
 
 /** Prepared transactions at most: their locks and writes are held in memory. */
 const PREPARED_MAX = 10_000;
@@ -61,22 +57,6 @@ export interface PreparedTransactionsDependencies {
   readonly writeMemory: MemoryBudget | undefined;
   readonly nextAge: () => number;
   readonly pipeline: CommitPipeline;
-}
-
-/** A transaction on its way to being prepared. */
-export interface Preparation {
-  /** Where its row goes. */
-  readonly tree: number;
-  readonly key: Uint8Array;
-  readonly coordinator: string;
-  /** Set by `CommitPipeline.prepare`, in the turn of the validation. */
-  pinned: Pinned | undefined;
-}
-
-/** A validated transaction whose keys are pinned in the conflict window, and whose reads are guarded. */
-interface Pinned {
-  readonly keys: WrittenKeys;
-  readonly row: Extract<PreparedRow, { state: "prepared" }>;
 }
 
 /** A transaction that is prepared. */

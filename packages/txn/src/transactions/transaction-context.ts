@@ -5,13 +5,10 @@ import type { Snapshot } from "../trees/snapshots.ts";
 import type { Store } from "../store/store.ts";
 import type { Timestamp } from "../base/timestamp.ts";
 import type { ConflictWindow, FoundConflict } from "../isolation/conflict-window.ts";
-import type { CatalogDependency } from "../commit/evaluation.ts";
-import type { FilteredReads } from "../isolation/filtered-reads.ts";
 import type { HotKeys } from "../commit/hot-keys.ts";
 import type { LockOwner } from "../isolation/lock-table.ts";
-import type { ReadSet } from "../isolation/read-set.ts";
 import type { Transaction } from "./transaction.ts";
-import type { WriteMemory, WriteSet } from "../isolation/write-set.ts";
+import type { WriteMemory } from "../isolation/write-set.ts";
 
 /** The services and limits that a transaction gets from its transaction manager. */
 export interface TransactionContext {
@@ -49,37 +46,6 @@ export interface TransactionContext {
   /** Records a conflict in the statistics, and returns the error to throw. */
   conflict(transaction: Transaction, found: FoundConflict): KvsError;
   ended(owner: LockOwner, isCommitted: boolean): void;
-}
-
-/**
- * The state that the commit pipeline needs from a transaction whose commit has begun. This state no
- * longer changes.
- */
-export interface CommittingTransaction {
-  readonly owner: Transaction;
-  readonly writes: WriteSet;
-  /** The transaction's writes, except those that cannot conflict. */
-  readonly checkedWrites: Pick<WriteSet, "lockKeys">;
-  /**
-   * The rows that were passed to `Transaction.claim` or `Transaction.ensure`, as lock keys. The
-   * commit does not check them for conflicts.
-   */
-  readonly unchecked: ReadonlySet<string> | undefined;
-  /** The transaction's read set. `undefined` unless the transaction is serializable. */
-  readonly reads: ReadSet | undefined;
-  readonly queries: FilteredReads | undefined;
-  readonly catalogs: ReadonlySet<CatalogDependency> | undefined;
-  /** Whether some of the written keys may not be locked yet. */
-  readonly locksAtCommit: boolean;
-  /** Whether the writes are so large that encoding them takes several turns of the event loop. */
-  readonly isLong: boolean;
-  /** Whether the commit may overtake writes that were called earlier. See `Transaction.claim`. */
-  readonly isUnordered: boolean;
-  /**
-   * Whether the writes are large enough to count against the memory budget that all transactions
-   * share.
-   */
-  readonly holdsMemory: boolean;
 }
 
 /**

@@ -17,7 +17,7 @@ import {
   type RowTest,
 } from "../isolation/filtered-reads.ts";
 import { lockKeyOf, lockKeyRangeOf } from "../isolation/lock-key.ts";
-import type { CommittingTransaction, TransactionContext } from "./transaction-context.ts";
+import type { TransactionContext } from "./transaction-context.ts";
 import { type ResolvedTransactionOptions } from "../isolation/transaction-options.ts";
 import { type Footprint, ReadSet } from "../isolation/read-set.ts";
 import type { Attempts } from "./retries.ts";
@@ -37,6 +37,7 @@ import {
   scanTransactionBatches,
 } from "./transaction-scan.ts";
 import { FREE_BYTES, WriteSet } from "../isolation/write-set.ts";
+import type { CommittingTransaction } from "../commit/committing-transaction.ts";
 
 type Found = VersionedValue | undefined;
 
@@ -598,7 +599,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * Starts the commit, and returns the state that the commit pipeline needs. From now on, the
    * transaction refuses calls, and waits for `endCommit` or `handOver`.
    */
-  beginCommit(): CommittingTransaction {
+  beginCommit(): CommittingTransaction<Transaction> {
     this.#use();
     this.#state = "committing";
     const writes = this.#writes;

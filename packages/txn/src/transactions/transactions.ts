@@ -655,7 +655,7 @@ export class Transactions extends ManyFields {
       readsNewest,
       nextAge: () => ++this.#lastAge,
       isUnobserved: () => this.#isUnobserved(),
-      conflict: (transaction, found) => this.#conflict(transaction, found),
+      conflict: (transaction, found) => this.#conflict(transaction as Transaction, found),
       onEnded: () => this.#trimSometimes(),
     });
   }
