@@ -1,5 +1,5 @@
 import { type CredentialOptions } from "./client-login.ts";
-import { type ClientEvent } from "./client-status.ts";
+import { type ClientEvent } from "./client-event.ts";
 import { type TlsOptions } from "./client-tls.ts";
 import {
   KnownOptions,

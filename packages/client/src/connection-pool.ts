@@ -18,7 +18,7 @@ import {
   primaryMissing,
 } from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
-import { type ClientNotifier } from "./client-status.ts";
+import { type ClientNotifier } from "./client-event.ts";
 import { type HostAddress, describeHost, parseAddress } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { isOutvoted } from "./outvote.ts";

@@ -10,7 +10,7 @@
  *    and not answered fails with outcome `unknown` (retry-policy.ts).
  * 5. While a server refuses requests with `RATE_LIMITED`, or writes with `OVERLOADED`, those of its channel wait in order
  *    (pacer.ts).
- * 6. Numbered writes keep their order when they move to another connection, leader or session (repeater.ts).
+ * 6. Numbered writes keep their order when they move to another connection, leader or session (retry-queue.ts).
  * 7. A dispatcher serves one login. `reauthenticate` replaces it together with its connections and its
  *    session, so no request, cursor or transaction can pass from one user to the next.
  */
@@ -53,9 +53,9 @@ import { type AnswerReader, PendingRequest } from "./pending-request.ts";
 import { PendingRequests } from "./pending-requests.ts";
 import { PinnedFrames } from "./pinned-frames.ts";
 import { ReadPaths } from "./read-paths.ts";
-import { Repeater, isWriteUnderWay } from "./repeater.ts";
+import { Repeater, isWriteUnderWay } from "./retry-queue.ts";
 import { type RequestFrame, RequestFrames } from "./request-frames.ts";
-import { type ChannelPath, type RequestPath } from "./request.ts";
+import { type ChannelPath, type RequestPath } from "./request-path.ts";
 import { explained, lossOf, lostBefore, unreadable } from "./request-error.ts";
 import { ATTEMPTS_MAX, afterError, afterLimit, afterLoss, backoffMs } from "./retry-policy.ts";
 import { WriteSession } from "./write-session.ts";

@@ -4,7 +4,7 @@ import { type Channel } from "./channel.ts";
 import { type FailureExplainer, anotherLeads, noMember } from "./client-error.ts";
 import { type ClientLogin } from "./client-login.ts";
 import { type ClientSettings } from "./client-options.ts";
-import { type ClientEvent, createNotifier } from "./client-status.ts";
+import { type ClientEvent, createNotifier } from "./client-event.ts";
 import { ConnectionPool, type PoolHandlers } from "./connection-pool.ts";
 import { type TlsSource } from "./client-tls.ts";
 import { type ConnectionTarget, type HostAddress } from "./connection-url.ts";

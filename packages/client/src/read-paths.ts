@@ -11,7 +11,7 @@ import { type ClientSettings } from "./client-options.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { type AnswerReader } from "./pending-request.ts";
 import { type RequestFrames } from "./request-frames.ts";
-import { type ChannelPath, type RequestPath } from "./request.ts";
+import { type ChannelPath, type RequestPath } from "./request-path.ts";
 
 const RELAXED = requestKind(RequestCode.RELAXED)!;
 

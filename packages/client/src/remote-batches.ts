@@ -13,7 +13,7 @@ import {
 } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import { type AnswerReader } from "./pending-request.ts";
-import { type RequestPath, ask } from "./request.ts";
+import { type RequestPath, ask } from "./request-path.ts";
 
 const NEXT = requestKind(RequestCode.CURSOR_NEXT)!;
 const CLOSE = requestKind(RequestCode.CURSOR_CLOSE)!;

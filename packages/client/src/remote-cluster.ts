@@ -22,7 +22,7 @@ import {
   takeFullBackup,
 } from "@kvs/protocol/internal";
 import { type Dispatcher } from "./dispatcher.ts";
-import { ask } from "./request.ts";
+import { ask } from "./request-path.ts";
 import { RemoteExecutor } from "./remote-executor.ts";
 
 /** The default lifetime of a join token. */

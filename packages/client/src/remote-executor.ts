@@ -29,7 +29,7 @@ import {
   pathAt,
   pathFenced,
   pathWithin,
-} from "./request.ts";
+} from "./request-path.ts";
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;

@@ -17,7 +17,7 @@ import { transactionEnded, transactionLost } from "./client-error.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type AnswerReader } from "./pending-request.ts";
 import { ONCE_FIELDS } from "./request-frames.ts";
-import { type ChannelPath, type RequestPath, ask, copyOf, pathWithin } from "./request.ts";
+import { type ChannelPath, type RequestPath, ask, copyOf, pathWithin } from "./request-path.ts";
 import { send } from "./send-request.ts";
 import { UnconfirmedBegin } from "./unconfirmed-begin.ts";
 

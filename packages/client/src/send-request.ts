@@ -8,7 +8,7 @@ import {
   givenId,
 } from "@kvs/protocol/internal";
 import { RemoteBatches } from "./remote-batches.ts";
-import { type RequestPath } from "./request.ts";
+import { type RequestPath } from "./request-path.ts";
 
 /** Sends a request about data, as its format says. */
 export function send<R extends DataRequest>(

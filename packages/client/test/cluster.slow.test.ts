@@ -1,7 +1,7 @@
 import { KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import { connectionFailed, everyHostFailed } from "../src/client-error.ts";
-import { type ClientEvent } from "../src/client-status.ts";
+import { type ClientEvent } from "../src/client-event.ts";
 import { type ClusterWorld, type NodeName, withCluster } from "./cluster-world.ts";
 import { Ledger } from "./ledger.ts";
 import { failureOf } from "./world.ts";

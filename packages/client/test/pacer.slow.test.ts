@@ -11,7 +11,7 @@ import {
   writeError,
 } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
-import { type ClientEvent } from "../src/client-status.ts";
+import { type ClientEvent } from "../src/client-event.ts";
 import { connectWith } from "../src/connect-with.ts";
 import { withReplicas } from "./replicated-world.ts";
 import { SERVER_URL, type World, failureOf, withScript, withServer } from "./world.ts";
