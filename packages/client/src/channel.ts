@@ -43,7 +43,7 @@ import {
   requestRanges,
   withTraceNote,
 } from "@kvs/protocol/internal";
-import { type FailureExplainer, connectionFailed } from "./client-error.ts";
+import { type FailureExplainer, connectionFailedError } from "./client-error.ts";
 import { type LoginSteps } from "./client-login.ts";
 import { type HostAddress, describeHost, wireUrl } from "./connection-url.ts";
 
@@ -95,15 +95,15 @@ export interface HostRace {
 
 export interface ChannelHandlers {
   /** Handles a frame of answers. If it throws for a malformed frame, the channel closes. */
-  readonly answered: (reader: FrameReader, channel: Channel) => void;
+  readonly onResponses: (reader: FrameReader, channel: Channel) => void;
   /** The send buffer has drained after `isBlocked`. */
-  readonly drained: () => void;
+  readonly onWritable: () => void;
   /** The server accepts no new requests on this channel. */
-  readonly draining: (channel: Channel) => void;
+  readonly onGoodbye: (channel: Channel) => void;
   /** Whether requests are pending on the channel. */
   readonly isBusy: (channel: Channel) => boolean;
   /** The last callback. Pending requests will never be answered. */
-  readonly lost: (channel: Channel, cause: KvsError) => void;
+  readonly onLost: (channel: Channel, cause: KvsError) => void;
 }
 
 /**
@@ -127,7 +127,7 @@ export async function openChannel(
     race?.onWait(SOCKET_PATIENCE_MS);
     connection = await environment.network.connect(url, { timeoutMs, signal, ...(tls && { tls }) });
   } catch (cause) {
-    throw connectionFailed(address, cause, target.explainFailure);
+    throw connectionFailedError(address, cause, target.explainFailure);
   }
   race?.onWait(HANDSHAKE_PATIENCE_MS);
   return new Promise((resolve, reject) => {
@@ -136,10 +136,12 @@ export async function openChannel(
       if (!channel.isAlive) connection.close("discard");
     };
     channel.greet(target, {
-      welcomed: () => resolve(channel),
-      refused: (error) =>
+      onWelcome: () => resolve(channel),
+      onFailure: (error) =>
         reject(
-          isOfNetwork(error) ? connectionFailed(address, error, target.explainFailure) : error,
+          isNetworkError(error)
+            ? connectionFailedError(address, error, target.explainFailure)
+            : error,
         ),
     });
     if (signal?.aborted === true) giveUp();
@@ -149,8 +151,8 @@ export async function openChannel(
 
 /** Reports the result of the handshake. Exactly one of the two is called, once. */
 interface Greeting {
-  readonly welcomed: () => void;
-  readonly refused: (error: KvsError) => void;
+  readonly onWelcome: () => void;
+  readonly onFailure: (error: KvsError) => void;
 }
 
 export class Channel extends ManyFields implements SiteState {
@@ -166,7 +168,7 @@ export class Channel extends ManyFields implements SiteState {
   /** The shortest time in which the node has answered a HELLO or a ping. Longer ones include waits for other work. */
   roundTripMs: number = Infinity;
   /** When the HELLO or ping was sent whose answer will be timed. */
-  #timedMs: number | undefined;
+  #roundTripStartMs: number | undefined;
   #openPings = 0;
   readonly #environment: Environment;
   readonly #connection: CompressedConnection;
@@ -179,13 +181,13 @@ export class Channel extends ManyFields implements SiteState {
   #loginEndsMs = 0;
   #renewalMs = Infinity;
   #isBlocked = false;
-  #isProven = false;
+  #hasSucceeded = false;
   /** As in the server's `Welcome`. */
   transactionPrefix: string | undefined;
   /** The unanswered AT_COMMITs. */
   atCommitCount = 0;
   /** Of the latest BEGIN_AHEAD. */
-  lastSerial = 0;
+  lastBeginSerial = 0;
   #hasSessions = false;
   #takesTraces = false;
   /** Of the traced requests that are about to be sent, if there are any. */
@@ -194,19 +196,19 @@ export class Channel extends ManyFields implements SiteState {
   #unheardSinceMs: number | undefined;
   #lastHeardMs: number;
   /** When the outstanding ping was sent. */
-  #askedMs: number | undefined;
+  #pingSentMs: number | undefined;
   /** Bytes sent since the last frame was received. */
   #unheardBytes = 0;
   /** The connection's counts of received and unsent bytes at the last check. */
   #receivedBytes = 0;
   #bufferedBytes = 0;
   #connectionId: string | undefined;
-  #held: readonly string[] = [];
+  #aliveSuspects: readonly string[] = [];
   #isBroken = false;
   /** Callbacks of the cursors that are open on this channel. */
-  readonly #cursorReaders = new Set<() => void>();
+  readonly #cursorCallbacks = new Set<() => void>();
   /** Why the channel closes, if the client abandons it or the server gave a reason. */
-  #reason: KvsError | undefined;
+  #closeError: KvsError | undefined;
 
   /** @param connection Must be passed in the turn in which the network returned it. */
   constructor(
@@ -227,10 +229,10 @@ export class Channel extends ManyFields implements SiteState {
     this.#lastHeardMs = environment.clock.monotonicMs();
     this.#connection.start({
       frame: (bytes) => this.#receive(bytes),
-      closed: (reason) => this.#closed(reason),
+      closed: (reason) => this.#handleClose(reason),
       drained: () => {
         this.#isBlocked = false;
-        this.#handlers.drained();
+        this.#handlers.onWritable();
       },
     });
   }
@@ -250,7 +252,7 @@ export class Channel extends ManyFields implements SiteState {
     return this.#state === "open" || this.#state === "draining";
   }
 
-  /** Whether the send buffer is full. If so, wait for `drained`. */
+  /** Whether the send buffer is full. If so, wait for `onWritable`. */
   get isBlocked(): boolean {
     return this.#isBlocked;
   }
@@ -261,8 +263,8 @@ export class Channel extends ManyFields implements SiteState {
   }
 
   /** Whether a request has succeeded on this channel. */
-  get isProven(): boolean {
-    return this.#isProven;
+  get hasSucceeded(): boolean {
+    return this.#hasSucceeded;
   }
 
   /** The server's id for this connection; `undefined` if it sent none. */
@@ -271,8 +273,8 @@ export class Channel extends ManyFields implements SiteState {
   }
 
   /** The suspected connections that the server reported as alive. */
-  get held(): readonly string[] {
-    return this.#held;
+  get aliveSuspects(): readonly string[] {
+    return this.#aliveSuspects;
   }
 
   /** Whether the connection ended in a way that the server may not have noticed. */
@@ -285,19 +287,19 @@ export class Channel extends ManyFields implements SiteState {
    * unsubscribes.
    */
   onDraining(call: () => void): () => void {
-    this.#cursorReaders.add(call);
+    this.#cursorCallbacks.add(call);
     if (this.#state === "draining") call();
-    return () => this.#cursorReaders.delete(call);
+    return () => this.#cursorCallbacks.delete(call);
   }
 
   /** Whether a cursor on it is still to be read or closed. */
   get hasCursors(): boolean {
-    return this.#cursorReaders.size > 0;
+    return this.#cursorCallbacks.size > 0;
   }
 
   /** Records that a request has succeeded on this channel. */
   prove(): void {
-    this.#isProven = true;
+    this.#hasSucceeded = true;
   }
 
   /** How long the server has been silent while an answer is due; 0 if none is due. */
@@ -307,22 +309,22 @@ export class Channel extends ManyFields implements SiteState {
   }
 
   /** How long a ping has been unanswered, less the time that earlier bytes need to arrive; 0 if no ping is outstanding. */
-  muteMs(nowMs: number): number {
+  pingLateMs(nowMs: number): number {
     if (!this.isAlive) return 0;
-    this.#look(nowMs);
-    if (this.#askedMs === undefined) return 0;
+    this.#checkProgress(nowMs);
+    if (this.#pingSentMs === undefined) return 0;
     const onTheWayMs = Math.min(this.#unheardBytes, IN_FLIGHT_BYTES_MAX) / BYTES_PER_MS;
     const { unseenFrameMs } = this.#target!;
-    const answerMs = unseenFrameMs > 0 && this.#handlers.isBusy(this) ? unseenFrameMs : 0;
-    return Math.max(0, nowMs - this.#askedMs - onTheWayMs - answerMs);
+    const responseMs = unseenFrameMs > 0 && this.#handlers.isBusy(this) ? unseenFrameMs : 0;
+    return Math.max(0, nowMs - this.#pingSentMs - onTheWayMs - responseMs);
   }
 
   /** Sends a ping, unless one is outstanding. */
-  ask(nowMs: number): void {
-    if (!this.isAlive || this.#askedMs !== undefined) return;
-    this.#askedMs = nowMs;
+  ping(nowMs: number): void {
+    if (!this.isAlive || this.#pingSentMs !== undefined) return;
+    this.#pingSentMs = nowMs;
     // The answer to an earlier ping would be taken for the answer to this one.
-    if (this.#openPings++ === 0) this.#timedMs = nowMs;
+    if (this.#openPings++ === 0) this.#roundTripStartMs = nowMs;
     const frame = new FrameWriter();
     frame.beginRequest(0, HELLO_ID, RequestCode.PING, HEARTBEAT_TIMEOUT_MS);
     frame.end();
@@ -339,7 +341,7 @@ export class Channel extends ManyFields implements SiteState {
 
   #sayHello(credentials: Credentials | undefined): void {
     if (this.#state !== "greeting") return; // closed while the proof was computed
-    this.#timedMs = this.#environment.clock.monotonicMs();
+    this.#roundTripStartMs = this.#environment.clock.monotonicMs();
     this.#connection.send(this.#helloFrame(credentials));
     this.#greetingTimer = this.#environment.clock.schedule(this.#target!.timeoutMs, () => {
       this.abandon(
@@ -371,24 +373,24 @@ export class Channel extends ManyFields implements SiteState {
   }
 
   /** Takes an answer with the id `HELLO_ID`: that of a ping, or of a renewal. A renewal that failed is repeated in time. */
-  answeredOwn(reader: FrameReader): void {
+  handleOwnResponse(reader: FrameReader): void {
     if (reader.code !== ResponseStatus.OK || !reader.isBytes) {
       this.#openPings = Math.max(0, this.#openPings - 1);
-      this.#timeAnswer();
+      this.#measureRoundTrip();
       return;
     }
     const { login } = readWelcome(reader.bytes());
-    if (login !== undefined) this.#target!.login.renewal?.renewed(login);
-    this.#expect(login);
+    if (login !== undefined) this.#target!.login.renewal?.onRenewed(login);
+    this.#trackLoginExpiry(login);
   }
 
-  #timeAnswer(): void {
-    const tripMs = this.#lastHeardMs - (this.#timedMs ?? -Infinity);
+  #measureRoundTrip(): void {
+    const tripMs = this.#lastHeardMs - (this.#roundTripStartMs ?? -Infinity);
     this.roundTripMs = Math.min(this.roundTripMs, tripMs);
-    this.#timedMs = undefined;
+    this.#roundTripStartMs = undefined;
   }
 
-  #expect(login: Login | undefined): void {
+  #trackLoginExpiry(login: Login | undefined): void {
     if (login?.expiresInMs === undefined || this.#target!.login.renewal === undefined) return;
     const nowMs = this.#environment.clock.monotonicMs();
     this.#loginEndsMs = nowMs + login.expiresInMs;
@@ -442,30 +444,30 @@ export class Channel extends ManyFields implements SiteState {
    */
   sweep(
     nowMs: number,
-    askAfterMs: number = HEARTBEAT_MS,
+    pingAfterMs: number = HEARTBEAT_MS,
     pingTimeoutMs: number = HEARTBEAT_TIMEOUT_MS,
   ): void {
     if (!this.isAlive) return;
     if (nowMs >= this.#renewalMs) void this.#renew(nowMs);
-    this.#look(nowMs);
+    this.#checkProgress(nowMs);
     const silentMs = nowMs - this.#lastHeardMs;
-    if (this.#askedMs !== undefined) {
+    if (this.#pingSentMs !== undefined) {
       // Counted from the ping: a pause of this process may have caused the silence.
-      if (this.muteMs(nowMs) < pingTimeoutMs) return;
+      if (this.pingLateMs(nowMs) < pingTimeoutMs) return;
       const message = `the server has sent nothing for ${Math.round(silentMs)} ms`;
       this.abandon(new KvsError("NET_TIMEOUT", message, { outcome: "none" }));
-    } else if (silentMs >= askAfterMs) this.ask(nowMs);
+    } else if (silentMs >= pingAfterMs) this.ping(nowMs);
   }
 
   /** The server reported over another connection that this one is alive, and that it has not read the ping yet. */
-  noteHeld(nowMs: number): void {
+  markAlive(nowMs: number): void {
     this.#lastHeardMs = nowMs;
-    if (this.#askedMs !== undefined) this.#askedMs = nowMs;
+    if (this.#pingSentMs !== undefined) this.#pingSentMs = nowMs;
   }
 
   /** Closes the connection for this reason, and discards unsent frames. */
   abandon(reason: KvsError): void {
-    this.#reason ??= reason;
+    this.#closeError ??= reason;
     this.#connection.close("discard");
   }
 
@@ -475,26 +477,26 @@ export class Channel extends ManyFields implements SiteState {
   }
 
   /** Counts the progress of a long frame, in either direction, as a sign of life: a ping may be queued behind it. */
-  #look(nowMs: number): void {
+  #checkProgress(nowMs: number): void {
     const { receivedBytes, bufferedBytes } = this.#connection;
     const isMoving = receivedBytes > this.#receivedBytes || bufferedBytes < this.#bufferedBytes;
     this.#receivedBytes = receivedBytes;
     this.#bufferedBytes = bufferedBytes;
     if (!isMoving) return;
     this.#lastHeardMs = nowMs;
-    if (this.#askedMs !== undefined) this.#askedMs = nowMs;
+    if (this.#pingSentMs !== undefined) this.#pingSentMs = nowMs;
   }
 
   #receive(bytes: Uint8Array): void {
-    if (this.#state === "gone" || this.#reason !== undefined) return;
+    if (this.#state === "gone" || this.#closeError !== undefined) return;
     this.#lastHeardMs = this.#environment.clock.monotonicMs();
-    this.#askedMs = undefined;
+    this.#pingSentMs = undefined;
     this.#unheardSinceMs = undefined;
     this.#unheardBytes = 0;
     try {
       const reader = new FrameReader(bytes);
       if (this.#state === "greeting") this.#readWelcome(reader);
-      else this.#handlers.answered(reader, this);
+      else this.#handlers.onResponses(reader, this);
     } catch (error) {
       if (!(error instanceof KvsError)) throw error;
       this.abandon(error);
@@ -502,22 +504,22 @@ export class Channel extends ManyFields implements SiteState {
   }
 
   /** Handles an error with the id `NO_REQUEST`, by which the server announces that it will close. */
-  goodbye(error: KvsError): void {
-    this.#reason ??= error.code === "SHUTTING_DOWN" ? undefined : error;
+  handleGoodbye(error: KvsError): void {
+    this.#closeError ??= error.code === "SHUTTING_DOWN" ? undefined : error;
     if (this.#state !== "open") return;
     this.#state = "draining";
-    this.#handlers.draining(this);
-    for (const call of this.#cursorReaders) call();
+    this.#handlers.onGoodbye(this);
+    for (const call of this.#cursorCallbacks) call();
   }
 
   #readWelcome(reader: FrameReader): void {
-    if (!reader.next()) throw notWelcomed();
+    if (!reader.next()) throw noWelcomeError();
     if (reader.code === ResponseStatus.ERROR) throw readError(reader);
-    if (reader.id !== HELLO_ID) throw notWelcomed();
+    if (reader.id !== HELLO_ID) throw noWelcomeError();
     const welcome = readWelcome(reader.bytes());
     const { login } = this.#target!;
     this.#greetingTimer?.cancel(); // the time that the slow hash takes is not the server's
-    this.#timeAnswer();
+    this.#measureRoundTrip();
     if (welcome.challenge !== undefined) {
       login.answer(welcome.challenge).then(
         (credentials) => this.#sayHello(credentials),
@@ -529,14 +531,14 @@ export class Channel extends ManyFields implements SiteState {
       return;
     }
     // Such a server would commit a transaction without its writes of `atCommit`.
-    if (welcome.takesAtCommit !== true) throw serverTooOld(describeHost(this.address));
-    login.welcomed(welcome.login);
+    if (welcome.takesAtCommit !== true) throw serverTooOldError(describeHost(this.address));
+    login.checkWelcome(welcome.login);
     this.#open(welcome);
-    if (reader.remaining > 0) this.#handlers.answered(reader, this);
+    if (reader.remaining > 0) this.#handlers.onResponses(reader, this);
   }
 
   #open(welcome: Welcome): void {
-    this.#expect(welcome.login);
+    this.#trackLoginExpiry(welcome.login);
     this.#hasSessions = welcome.hasSessions === true;
     this.transactionPrefix = welcome.transactionPrefix;
     this.#takesTraces = welcome.takesTraces === true;
@@ -546,46 +548,46 @@ export class Channel extends ManyFields implements SiteState {
     this.clusterId = welcome.clusterId;
     this.standbyNodes = welcome.standbyNodes ?? [];
     this.#connectionId = welcome.connectionId;
-    this.#held = welcome.held ?? [];
+    this.#aliveSuspects = welcome.held ?? [];
     const method = this.#target!.mayCompress ? welcome.compression : undefined;
     if (method !== undefined) this.#connection.begin(method);
     this.#state = "open";
     this.#connection.keepProcess(false); // PendingRequests keeps the process alive
-    this.#greeting?.welcomed();
+    this.#greeting?.onWelcome();
     this.#greeting = undefined;
   }
 
-  #closed(reason: CloseReason): void {
+  #handleClose(reason: CloseReason): void {
     const before = this.#state;
     this.#state = "gone";
-    this.#isBroken = reason !== "remote" && (reason !== "local" || this.#reason !== undefined);
+    this.#isBroken = reason !== "remote" && (reason !== "local" || this.#closeError !== undefined);
     this.#greetingTimer?.cancel();
-    const cause = this.#reason ?? brokenBy(reason);
-    if (before === "greeting") this.#greeting?.refused(cause);
-    else this.#handlers.lost(this, cause);
+    const cause = this.#closeError ?? connectionClosedError(reason);
+    if (before === "greeting") this.#greeting?.onFailure(cause);
+    else this.#handlers.onLost(this, cause);
   }
 }
 
-function notWelcomed(): Error {
+function noWelcomeError(): Error {
   return protocolError(
     "PROTOCOL_HANDSHAKE",
     "the server's first message was not a handshake response",
   );
 }
 
-function serverTooOld(address: string): Error {
+function serverTooOldError(address: string): Error {
   const message =
     `the server at ${address} runs a release before 0.2.0, which this client does not support; ` +
     "upgrade the server, or connect with a client of release 0.2.0";
   return protocolError("PROTOCOL_VERSION", message, { details: { address } });
 }
 
-function brokenBy(reason: CloseReason): KvsError {
+function connectionClosedError(reason: CloseReason): KvsError {
   const message = `the connection closed: ${reason}`;
   return new KvsError("CONNECTION_LOST", message, { outcome: "none", details: { reason } });
 }
 
 /** Whether the error comes from the network, and not from the server. */
-function isOfNetwork(error: KvsError): boolean {
+function isNetworkError(error: KvsError): boolean {
   return error.code.startsWith("NET_") || error.code === "CONNECTION_LOST";
 }

@@ -32,7 +32,7 @@ export function badUrl(url: string, what: string): KvsError<ClientErrorCode> {
 }
 
 /** `BAD_URL` for a value that is not a string, or is empty. */
-export function noUrl(given: unknown): KvsError<ClientErrorCode> {
+export function missingUrlError(given: unknown): KvsError<ClientErrorCode> {
   const isUnset = given === undefined || given === null || given === "";
   const shown = describeGiven(
     given,
@@ -45,18 +45,18 @@ export function noUrl(given: unknown): KvsError<ClientErrorCode> {
 }
 
 /** `BAD_URL` for a path, which belongs to `open`. */
-export function folderGiven(path: string): KvsError<ClientErrorCode> {
+export function pathAsUrlError(path: string): KvsError<ClientErrorCode> {
   const shown = quote(path);
   const message = `${shown} is not a server URL; for an embedded database, use open(${shown})`;
   return new KvsError("BAD_URL", message, { outcome: "none" });
 }
 
-export function clientClosed(): KvsError<ClientErrorCode> {
+export function clientClosedError(): KvsError<ClientErrorCode> {
   const message = "the database was closed; connect again";
   return new KvsError("CLIENT_CLOSED", message, { outcome: "none" });
 }
 
-export function loginChanged(outcome: Outcome): KvsError<ClientErrorCode> {
+export function loginChangedError(outcome: Outcome): KvsError<ClientErrorCode> {
   const message =
     "the call was canceled by db.reauthenticate, because it was made under the previous login";
   return new KvsError("LOGIN_CHANGED", message, { outcome });
@@ -66,13 +66,13 @@ export function loginChanged(outcome: Outcome): KvsError<ClientErrorCode> {
 export type FailureExplainer = (address: string, cause: KvsError) => string | undefined;
 
 /** `CONNECTION_FAILED`, with advice for the user. */
-export function connectionFailed(
+export function connectionFailedError(
   address: string,
   cause: unknown,
   explainer: FailureExplainer | undefined,
 ): KvsError<ClientErrorCode> {
   const message = isKvsError(cause)
-    ? (explainer?.(address, cause) ?? explain(address, cause))
+    ? (explainer?.(address, cause) ?? describeFailure(address, cause))
     : `cannot connect to ${address}`;
   const details = isKvsError(cause) ? { address, reported: cause.code } : { address };
   const options = { outcome: "none", retryable: true, cause, details } as const;
@@ -80,19 +80,19 @@ export function connectionFailed(
 }
 
 /** Whether an attempt to connect has failed for lack of time. */
-export function isUnanswered(error: unknown): boolean {
+export function isConnectTimeout(error: unknown): boolean {
   return isKvsError(error) && error.details["reported"] === "NET_TIMEOUT";
 }
 
 /** Absent nodes are common in a cluster, so these causes tell less than any other, and the last tells least. */
-const ABSENCES: readonly unknown[] = ["NET_UNREACHABLE", "NET_TIMEOUT", "NET_REFUSED"];
+const ABSENT_NODE_CODES: readonly unknown[] = ["NET_UNREACHABLE", "NET_TIMEOUT", "NET_REFUSED"];
 
 function rankOf({ details }: KvsError): number {
-  return ABSENCES.indexOf(details["reported"]);
+  return ABSENT_NODE_CODES.indexOf(details["reported"]);
 }
 
 /** The most telling error of those that the hosts gave, with the causes of the other hosts. */
-export function everyHostFailed(failures: ReadonlyMap<string, KvsError>): KvsError {
+export function allHostsFailedError(failures: ReadonlyMap<string, KvsError>): KvsError {
   const [address, error] = [...failures].reduce((best, next) =>
     rankOf(next[1]) <= rankOf(best[1]) ? next : best,
   );
@@ -105,7 +105,7 @@ export function everyHostFailed(failures: ReadonlyMap<string, KvsError>): KvsErr
 }
 
 /** `CONNECTION_FAILED`: the node is of a standby, or of a primary that a promotion has replaced. */
-export function notPrimary(address: string, isStandby: boolean): KvsError<ClientErrorCode> {
+export function notPrimaryError(address: string, isStandby: boolean): KvsError<ClientErrorCode> {
   const what = isStandby
     ? "a standby cluster"
     : "a former primary that was replaced by a promotion";
@@ -115,7 +115,7 @@ export function notPrimary(address: string, isStandby: boolean): KvsError<Client
 }
 
 /** `CONNECTION_FAILED`: the node is a standalone server, and the other hosts are of another cluster. */
-export function otherCluster(address: string): KvsError<ClientErrorCode> {
+export function otherClusterError(address: string): KvsError<ClientErrorCode> {
   const message =
     `${address} is a single server, but the other hosts belong to a different cluster; all hosts of the URL ` +
     "must belong to one cluster or its standby. If this node has lost its data, replace it";
@@ -124,13 +124,13 @@ export function otherCluster(address: string): KvsError<ClientErrorCode> {
 }
 
 /** `CONNECTION_FAILED`: the node closed a new connection before the client could use it. */
-export function lostWhileOpening(address: string): KvsError<ClientErrorCode> {
+export function lostWhileOpeningError(address: string): KvsError<ClientErrorCode> {
   const options = { outcome: "none", retryable: true, details: { address } } as const;
   return new KvsError("CONNECTION_FAILED", `${address} closed the new connection`, options);
 }
 
 /** `CONNECTION_FAILED`: only a standby answers, and the URL names a host that is not known to belong to it. */
-export function primaryMissing(standby: string, address: string): KvsError<ClientErrorCode> {
+export function primaryMissingError(standby: string, address: string): KvsError<ClientErrorCode> {
   const message =
     `${standby} belongs to a standby cluster, and no primary is reachable at ${address}; ` +
     "to read from the standby or to promote it, list only its hosts in the URL";
@@ -139,7 +139,7 @@ export function primaryMissing(standby: string, address: string): KvsError<Clien
 }
 
 /** A platform's WebSocket hides the cause, and its error has advice of its own. */
-function explain(address: string, { code, details, message }: KvsError): string {
+function describeFailure(address: string, { code, details, message }: KvsError): string {
   if (code === "NET_TIMEOUT")
     return `the connection to ${address} timed out; check the host, the port and any firewalls`;
   return `cannot connect to ${address}: ${details["advice"] ?? message}`;
@@ -181,7 +181,7 @@ function explainRejection(address: string, { details: { status, reason } }: KvsE
  *
  * @param what The name of the request's kind.
  */
-export function connectionLost(
+export function connectionLostError(
   what: string,
   outcome: Outcome,
   cause: unknown,
@@ -197,31 +197,31 @@ export function connectionLost(
 }
 
 /** The reason for abandoning a silent connection whose node answers over a new one. */
-export function deadConnection(): KvsError<ClientErrorCode> {
+export function deadConnectionError(): KvsError<ClientErrorCode> {
   const message = "the connection stalled, although the server still responds on a new connection";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 
 /** The reason for no longer using a removed node. */
-export function noMember(): KvsError<ClientErrorCode> {
+export function nodeRemovedError(): KvsError<ClientErrorCode> {
   const message = "the node was removed from the cluster";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 
 /** The reason for abandoning a silent node that has lost its leadership. */
-export function anotherLeads(): KvsError<ClientErrorCode> {
+export function leaderChangedError(): KvsError<ClientErrorCode> {
   const message = "the node did not respond, and another node is now the leader";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
 }
 
 /** `CONNECTION_LOST`: a cursor was lost with its connection. */
-export function cursorLost(cause: unknown): KvsError<ClientErrorCode> {
+export function cursorLostError(cause: unknown): KvsError<ClientErrorCode> {
   const message = "the cursor's connection was lost; run the query again";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none", cause });
 }
 
 /** `CONNECTION_LOST` (retryable): the server rolls back the transactions of a lost connection. */
-export function transactionLost(
+export function transactionLostError(
   id: string,
   cause: unknown,
   reason: string = `the connection of transaction ${id} was lost`,
@@ -237,7 +237,7 @@ export function transactionLost(
 }
 
 /** `TXN_ENDED`, as an embedded database reports it. */
-export function transactionEnded(id: string, how: string, preparedAs?: string): KvsError {
+export function transactionEndedError(id: string, how: string, preparedAs?: string): KvsError {
   const isPrepared = preparedAs !== undefined;
   const next = isPrepared
     ? "finish it with commitPrepared or rollbackPrepared"

@@ -74,12 +74,12 @@ export interface LoginSteps {
   /** The credentials for the next HELLO. @throws {KvsError} `PROTOCOL_HANDSHAKE`. */
   answer(challenge: string): Promise<Credentials>;
   /** @throws {KvsError} `UNAUTHENTICATED` if the server has not done its part. */
-  welcomed(login: Login | undefined): void;
+  checkWelcome(login: Login | undefined): void;
   /** Absent if the client cannot prolong its login. */
   readonly renewal?: {
     /** The credentials for a HELLO on the open connection. */
     credentials(): Promise<Credentials>;
-    renewed(login: Login): void;
+    onRenewed(login: Login): void;
   };
 }
 
@@ -103,7 +103,7 @@ export class ClientLogin {
   readonly #environment: Environment;
   readonly #options: CredentialOptions;
   /** By TLS, or by the word of the program. */
-  readonly #isEveryWayPrivate: boolean;
+  readonly #trustsNetwork: boolean;
   readonly #timeoutMs: number;
   /** By address. */
   readonly #refusals = new Map<string, Refusal>();
@@ -123,7 +123,7 @@ export class ClientLogin {
     const { user = target.user, password = target.password } = options;
     this.#environment = environment;
     this.#options = checkCredentials({ ...options, user, password });
-    this.#isEveryWayPrivate = target.isEncrypted || options.allowPlainCredentials === true;
+    this.#trustsNetwork = target.isEncrypted || options.allowPlainCredentials === true;
     this.#timeoutMs = timeoutMs;
     this.#setupCode = options.setupCode;
   }
@@ -136,8 +136,9 @@ export class ClientLogin {
   async attempt<T>(address: HostAddress, open: (steps: LoginSteps) => Promise<T>): Promise<T> {
     const { user, apiKey, jwt } = this.#options;
     const name = describeHost(address);
-    const isPrivate = this.#isEveryWayPrivate || LOOPBACK.test(address.host);
-    if (!isPrivate && (apiKey ?? jwt ?? this.#setupCode) !== undefined) throw overheard(name);
+    const isPrivate = this.#trustsNetwork || LOOPBACK.test(address.host);
+    if (!isPrivate && (apiKey ?? jwt ?? this.#setupCode) !== undefined)
+      throw plainConnectionError(name);
     const secret = jwt === undefined ? apiKey : await this.#jwt();
     const refusal = this.#refusals.get(name);
     if (refusal !== undefined && refusal.secret === secret) throw refusal.error;
@@ -147,7 +148,7 @@ export class ClientLogin {
     } catch (error) {
       if (!isKvsError(error)) throw error;
       const explained = this.#explainRefusal(error, secret);
-      this.#remember(name, error, { error: explained, secret });
+      this.#cacheRefusal(name, error, { error: explained, secret });
       throw explained;
     }
   }
@@ -158,13 +159,13 @@ export class ClientLogin {
 
   /** The error of a request as its caller gets it. A JWT can expire while a request waits: rule 5. */
   explain(error: KvsError): KvsError {
-    return this.#hasJwt && error.code === "UNAUTHENTICATED" ? retryable(error) : error;
+    return this.#hasJwt && error.code === "UNAUTHENTICATED" ? asRetryable(error) : error;
   }
 
   #explainRefusal(error: KvsError, secret: string | undefined): KvsError {
     if (!this.hasJwtFunction || error.code !== "UNAUTHENTICATED" || error.retryable) return error;
     if (secret !== undefined)
-      return error.details["reason"] === "expired" ? retryable(error) : error;
+      return error.details["reason"] === "expired" ? asRetryable(error) : error;
     const details = { isSignedOut: true };
     return protocolError("UNAUTHENTICATED", JWT_FUNCTION + NO_JWT, { details, cause: error });
   }
@@ -182,7 +183,7 @@ export class ClientLogin {
   }
 
   /** @param error As the server has sent it. */
-  #remember(name: string, error: KvsError, refusal: Refusal): void {
+  #cacheRefusal(name: string, error: KvsError, refusal: Refusal): void {
     const isFinal = error.code === "UNAUTHENTICATED" && !error.retryable;
     const forMs = isFinal ? REFUSED_MS : retryAfterMsOf(error);
     if (forMs === undefined) return;
@@ -199,15 +200,15 @@ export class ClientLogin {
     const isRenewable = this.hasJwtFunction && text !== undefined;
     const renewal = {
       credentials: async () => ({ method, text: (await this.#jwt())! }),
-      renewed: () => undefined,
+      onRenewed: () => undefined,
     };
     return {
       credentials: text === undefined ? undefined : { method, text },
-      answer: () => Promise.reject(needlessChallenge()),
-      welcomed: (login) => {
-        if (text !== undefined && login === undefined) throw ignored();
+      answer: () => Promise.reject(unexpectedChallengeError()),
+      checkWelcome: (login) => {
+        if (text !== undefined && login === undefined) throw credentialsIgnoredError();
         this.#hasJwt ||= isRenewable;
-        this.#welcomed(login);
+        this.#setIdentity(login);
       },
       ...(isRenewable && { renewal }),
     };
@@ -222,27 +223,27 @@ export class ClientLogin {
     return {
       credentials: { method: "password", text: scram.first, token, setup },
       answer: async (challenge) => {
-        if (isChallenged) throw needlessChallenge();
+        if (isChallenged) throw unexpectedChallengeError();
         isChallenged = true;
         this.#setupCode = undefined; // the user exists now
         const text = await scram.answer(challenge, (salting) => this.#saltedPassword(salting));
         return { method: "proof", text, takesToken: isPrivate };
       },
-      welcomed: (login) => {
-        if (login === undefined) throw ignored();
+      checkWelcome: (login) => {
+        if (login === undefined) throw credentialsIgnoredError();
         const isByToken = token !== undefined && !isChallenged;
-        if (!isByToken && !scram.isSignedBy(login.signature ?? "")) throw impostor();
+        if (!isByToken && !scram.isSignedBy(login.signature ?? "")) throw unprovenServerError();
         this.#token = login.token ?? this.#token;
-        this.#welcomed(login);
+        this.#setIdentity(login);
       },
       renewal: {
         credentials: () => Promise.resolve({ method: "token", text: "" }),
-        renewed: (login) => void (this.#token = login.token),
+        onRenewed: (login) => void (this.#token = login.token),
       },
     };
   }
 
-  #welcomed(login: Login | undefined): void {
+  #setIdentity(login: Login | undefined): void {
     const { type, name, method, roles } = login ?? ANONYMOUS;
     this.identity = { type, name, method, roles };
   }
@@ -339,7 +340,7 @@ function isSecret(value: unknown): value is string {
   );
 }
 
-function retryable(error: KvsError): KvsError {
+function asRetryable(error: KvsError): KvsError {
   const { outcome, details } = error;
   return protocolError("UNAUTHENTICATED", withoutCode(error), {
     outcome,
@@ -348,27 +349,27 @@ function retryable(error: KvsError): KvsError {
   });
 }
 
-function overheard(address: string): KvsError {
+function plainConnectionError(address: string): KvsError {
   const message =
     `the credentials were not sent, because the connection to ${address} is not encrypted; ` +
     "use kvss://, or allowPlainCredentials (--allow-plain-credentials) if the network is trusted";
   return protocolError("UNAUTHENTICATED", message, { details: { address } });
 }
 
-function ignored(): KvsError {
+function credentialsIgnoredError(): KvsError {
   const message =
     "the server did not check the credentials, because its version does not support logins and accepts every client; " +
     "upgrade it, or connect without credentials";
   return protocolError("UNAUTHENTICATED", message);
 }
 
-function impostor(): KvsError {
+function unprovenServerError(): KvsError {
   const message =
     "the server did not prove that it knows this user's password; you may be connected to the wrong server";
   return protocolError("UNAUTHENTICATED", message);
 }
 
-function needlessChallenge(): KvsError {
+function unexpectedChallengeError(): KvsError {
   return protocolError(
     "PROTOCOL_HANDSHAKE",
     "the server sent an unexpected authentication challenge",

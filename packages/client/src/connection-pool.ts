@@ -10,29 +10,29 @@ import {
 import { CURSOR_IDLE_MS, leaderAddressOf, retryAfterMsOf } from "@kvs/protocol/internal";
 import { type Channel, type ChannelHandlers, type HostRace } from "./channel.ts";
 import {
-  everyHostFailed,
-  isUnanswered,
-  lostWhileOpening,
-  notPrimary,
-  otherCluster,
-  primaryMissing,
+  allHostsFailedError,
+  isConnectTimeout,
+  lostWhileOpeningError,
+  notPrimaryError,
+  otherClusterError,
+  primaryMissingError,
 } from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientNotifier } from "./client-event.ts";
 import { type HostAddress, describeHost, parseAddress } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { isOutvoted } from "./outvote.ts";
-import { backoffMs, seekDelayMs } from "./retry-policy.ts";
+import { backoffMs, nextNodeDelayMs } from "./retry-policy.ts";
 import { type Topology, isSame } from "./topology.ts";
 
 /** How long a retired channel without cursors stays open for its transactions. */
 const RETIRED_MS = 60_000;
 
-export interface PoolHandlers extends Omit<ChannelHandlers, "draining"> {
+export interface PoolHandlers extends Omit<ChannelHandlers, "onGoodbye"> {
   /** There is a channel to send on. */
-  readonly opened: () => void;
+  readonly onOpened: () => void;
   /** No channel is open, and an attempt to open one failed. */
-  readonly failed: (error: KvsError) => void;
+  readonly onFailed: (error: KvsError) => void;
 }
 
 export interface PoolOptions {
@@ -81,11 +81,11 @@ export class ConnectionPool {
   readonly #retired = new Map<Channel, number>();
   /** Whether the most recently connected node supports numbered writes. */
   hasSessions = false;
-  #announced: HostAddress | undefined;
+  #announcedLeader: HostAddress | undefined;
   /** The closed channels to the standbys that `open` has met. */
   readonly #standbys: Channel[] = [];
   /** The timeouts of this outage, by address. A long one clears them all, so that dead hosts cannot take their long turns in a row. */
-  readonly #misses = new Map<string, number>();
+  readonly #timeoutCounts = new Map<string, number>();
   #hasOpened = false;
   /** That of the latest channel. The next node is probably as far away. */
   #distanceMs = 0;
@@ -166,7 +166,7 @@ export class ConnectionPool {
         if (!isKvsError(error) || !error.retryable || signal.aborted) throw error;
         pending.delete(name);
         failures.set(name, error);
-        if (this.#turnFrom(address, error) && redirects++ < REDIRECTS_MAX) triesLeft++;
+        if (this.#moveOnFrom(address, error) && redirects++ < REDIRECTS_MAX) triesLeft++;
         tryNext();
       }
     };
@@ -176,14 +176,14 @@ export class ConnectionPool {
         const address = this.#topology.next();
         const name = describeHost(address);
         // A redirect may have named a silent leader, which `next` would return again and again.
-        if (pending.has(name) && this.#topology.leader) this.#topology.doubt(address);
+        if (pending.has(name) && this.#topology.leader) this.#topology.skip(address);
         else triesLeft--;
         if (!pending.has(name)) return void attempt(address, name).catch(reject);
       }
       // The silent nodes of a standby are not worth the wait.
       const standbyNodes = this.#standbys.flatMap((standby) => standby.standbyNodes);
       if ([...pending].every((name) => standbyNodes.includes(name)))
-        reject(everyHostFailed(failures));
+        reject(allHostsFailedError(failures));
     };
     tryNext();
     await promise.finally(() => {
@@ -195,14 +195,14 @@ export class ConnectionPool {
   /** While two sites change their roles, both answer as standbys. So the hosts must be of the same one. */
   async #openStandby(): Promise<void> {
     const [{ address, standbyNodes }] = this.#standbys as [Channel];
-    const isOfIt = (seed: HostAddress): boolean => {
-      const told = this.#standbys.find((each) => isSame(each.address, seed))?.standbyNodes;
-      if (told !== undefined) return told.join() === standbyNodes.join();
+    const isOfSameStandby = (seed: HostAddress): boolean => {
+      const reported = this.#standbys.find((each) => isSame(each.address, seed))?.standbyNodes;
+      if (reported !== undefined) return reported.join() === standbyNodes.join();
       return standbyNodes.includes(describeHost(seed));
     };
-    const other = this.#topology.addresses.find((seed) => !isOfIt(seed));
-    if (other !== undefined) throw primaryMissing(describeHost(address), describeHost(other));
-    this.#topology.isOfStandby = true;
+    const other = this.#topology.addresses.find((seed) => !isOfSameStandby(seed));
+    if (other !== undefined) throw primaryMissingError(describeHost(address), describeHost(other));
+    this.#topology.isOnStandby = true;
     await this.#openOnce(this.#slots[0]!, address, this.#options.settings.connectTimeoutMs);
   }
 
@@ -222,23 +222,23 @@ export class ConnectionPool {
   }
 
   /** Handles a `NOT_LEADER` on this channel. Further calls for the same channel do nothing. */
-  misled(channel: Channel, error: KvsError): void {
+  handleNotLeader(channel: Channel, error: KvsError): void {
     const slot = this.#slots.find((each) => each.channel === channel);
     if (slot === undefined) return; // already handled
     this.#retire(slot);
-    const isTold = this.#turnFrom(channel.address, error);
-    this.#openAgain(slot, channel, isTold);
-    this.#leaveOthers();
+    const isRedirect = this.#moveOnFrom(channel.address, error);
+    this.#openAgain(slot, channel, isRedirect);
+    this.#retireNonLeaders();
   }
 
   /** Retires the connections to other nodes after the topology has learned of a new leader. */
-  leaderMoved(): void {
+  followLeader(): void {
     this.#announceLeader();
     for (const slot of this.#slots) {
       slot.timer?.cancel();
       slot.timer = undefined;
     }
-    this.#leaveOthers();
+    this.#retireNonLeaders();
   }
 
   /** Keeps an unused channel open until its cursors are finished or idle. */
@@ -253,7 +253,7 @@ export class ConnectionPool {
       channel.sweep(nowMs);
       // A channel on which no request succeeded has no cursors or transactions.
       const keptMs = channel.hasCursors ? CURSOR_IDLE_MS : RETIRED_MS;
-      const isOver = !channel.isProven || nowMs - sinceMs > keptMs;
+      const isOver = !channel.hasSucceeded || nowMs - sinceMs > keptMs;
       if (isOver && !this.#handlers.isBusy(channel)) channel.close();
     }
   }
@@ -273,7 +273,7 @@ export class ConnectionPool {
     const { addresses } = this.#topology;
     const isAlone = addresses.length === 1 && isSame(addresses[0]!, address);
     const isSlow =
-      (this.#misses.get(describeHost(address)) ?? 0) >= SHORT_ATTEMPTS * this.#slots.length;
+      (this.#timeoutCounts.get(describeHost(address)) ?? 0) >= SHORT_ATTEMPTS * this.#slots.length;
     return isAlone || isSlow ? settings.connectTimeoutMs : dialer.shortTimeoutMs;
   }
 
@@ -287,16 +287,16 @@ export class ConnectionPool {
     try {
       const handlers: ChannelHandlers = {
         ...this.#handlers,
-        draining: (drained) => this.#drain(slot, drained),
-        lost: (lost, cause) => this.#lost(slot, lost, cause),
+        onGoodbye: (channel) => this.#handleGoodbye(slot, channel),
+        onLost: (lost, cause) => this.#handleLost(slot, lost, cause),
       };
       const channel = await this.#options.dialer.dial(address, timeoutMs, handlers, { race });
-      if (!channel.isAlive) return; // lost in the same turn; `#lost` has handled it
+      if (!channel.isAlive) return; // lost in the same turn; `#handleLost` has handled it
       if (this.#topology.needsVote(channel)) await this.#requireVote(channel);
       const isWanted = race ? !race.signal.aborted && !this.#hasOpened : slot.opening === address;
       if (!isWanted || this.#isClosed) channel.close();
-      else if (this.#topology.isUsable(channel, address)) this.#opened(slot, channel);
-      else throw this.#refuse(channel);
+      else if (this.#topology.isUsable(channel, address)) this.#adopt(slot, channel);
+      else throw this.#rejectNode(channel);
     } finally {
       if (!race && slot.opening === address) slot.opening = undefined;
     }
@@ -307,26 +307,27 @@ export class ConnectionPool {
     const isRejected = await isOutvoted(this.#topology, this.#options.dialer, channel);
     if (!isRejected && channel.isOpen) return;
     channel.close();
-    throw (isRejected ? otherCluster : lostWhileOpening)(describeHost(channel.address));
+    throw (isRejected ? otherClusterError : lostWhileOpeningError)(describeHost(channel.address));
   }
 
   /** Closes a channel to a node that is not of the primary. */
-  #refuse(channel: Channel): KvsError {
+  #rejectNode(channel: Channel): KvsError {
     channel.close();
-    if (this.#topology.isStranger(channel)) return otherCluster(describeHost(channel.address));
+    if (this.#topology.isForeignServer(channel))
+      return otherClusterError(describeHost(channel.address));
     if (channel.isStandby === true && !this.#hasOpened) this.#standbys.push(channel);
-    return notPrimary(describeHost(channel.address), channel.isStandby === true);
+    return notPrimaryError(describeHost(channel.address), channel.isStandby === true);
   }
 
-  #opened(slot: Slot, channel: Channel): void {
+  #adopt(slot: Slot, channel: Channel): void {
     assert(slot.channel === undefined, "a slot holds one channel");
     this.#hasOpened = true;
     this.#distanceMs = channel.distanceMs;
-    this.#topology.meet(channel, channel.address);
+    this.#topology.noteSite(channel, channel.address);
     slot.channel = channel;
     this.hasSessions = channel.hasSessions;
     this.#options.notify("connected", channel.address);
-    this.#handlers.opened();
+    this.#handlers.onOpened();
   }
 
   #openSoon(slot: Slot, delayMs: number): void {
@@ -338,32 +339,32 @@ export class ConnectionPool {
       const timeoutMs = this.#timeoutFor(address);
       this.#openOnce(slot, address, timeoutMs)
         .catch((error: unknown) => {
-          if (isUnanswered(error)) this.#noteMiss(describeHost(address), timeoutMs);
-          this.#failed(slot, address, error);
+          if (isConnectTimeout(error)) this.#countTimeout(describeHost(address), timeoutMs);
+          this.#handleDialError(slot, address, error);
         })
         .finally(this.#options.watchDial(address, this.#distanceMs));
     });
   }
 
-  #noteMiss(name: string, timeoutMs: number): void {
-    if (timeoutMs === this.#options.settings.connectTimeoutMs) this.#misses.clear();
-    else this.#misses.set(name, (this.#misses.get(name) ?? 0) + 1);
+  #countTimeout(name: string, timeoutMs: number): void {
+    if (timeoutMs === this.#options.settings.connectTimeoutMs) this.#timeoutCounts.clear();
+    else this.#timeoutCounts.set(name, (this.#timeoutCounts.get(name) ?? 0) + 1);
   }
 
-  #failed(slot: Slot, address: HostAddress, error: unknown): void {
+  #handleDialError(slot: Slot, address: HostAddress, error: unknown): void {
     if (!isKvsError(error)) throw error;
     this.#options.notify("disconnected", address, error.message);
     slot.attempts++;
-    if (this.#topology.isRight(address)) this.#turnFrom(address, error);
+    if (this.#topology.mayBeLeader(address)) this.#moveOnFrom(address, error);
     const retryAfterMs = Math.min(retryAfterMsOf(error) ?? 0, RETRY_AFTER_MS_MAX);
     this.#openSoon(slot, this.#pauseMs(slot, false) + retryAfterMs);
-    if (this.pick() === undefined && !this.#isClosed) this.#handlers.failed(error);
+    if (this.pick() === undefined && !this.#isClosed) this.#handlers.onFailed(error);
   }
 
   /** Moves on from a node that failed. @returns Whether the error names another node as leader. */
-  #turnFrom(address: HostAddress, error: KvsError): boolean {
+  #moveOnFrom(address: HostAddress, error: KvsError): boolean {
     const leader = parseAddress(leaderAddressOf(error) ?? "");
-    this.#topology.doubt(address);
+    this.#topology.skip(address);
     if (leader === undefined || isSame(leader, address)) return false;
     this.#topology.follow(leader);
     this.#announceLeader();
@@ -372,31 +373,31 @@ export class ConnectionPool {
 
   #announceLeader(): void {
     const { leader } = this.#topology;
-    if (leader === undefined || leader === this.#announced) return;
-    if (this.#announced === undefined || !isSame(leader, this.#announced)) {
+    if (leader === undefined || leader === this.#announcedLeader) return;
+    if (this.#announcedLeader === undefined || !isSame(leader, this.#announcedLeader)) {
       this.#options.notify("leader-changed", leader);
     }
-    this.#announced = leader;
+    this.#announcedLeader = leader;
   }
 
   /** Retires the slot's channel and opens a replacement. */
-  #drain(slot: Slot, channel: Channel): void {
+  #handleGoodbye(slot: Slot, channel: Channel): void {
     if (slot.channel === channel) {
       this.#retire(slot);
-      this.#topology.doubt(channel.address);
+      this.#topology.skip(channel.address);
       this.#openAgain(slot, channel, false);
     }
   }
 
-  #lost(slot: Slot, channel: Channel, cause: KvsError): void {
+  #handleLost(slot: Slot, channel: Channel, cause: KvsError): void {
     this.#retired.delete(channel);
     this.#options.notify("disconnected", channel.address, cause.message);
     if (slot.channel === channel) {
       slot.channel = undefined;
-      this.#topology.doubt(channel.address);
+      this.#topology.skip(channel.address);
       this.#openAgain(slot, channel, false);
     }
-    this.#handlers.lost(channel, cause);
+    this.#handlers.onLost(channel, cause);
   }
 
   #retire(slot: Slot): void {
@@ -405,24 +406,24 @@ export class ConnectionPool {
   }
 
   /** Retires every channel to a node that does not lead, and cancels attempts to reach one. */
-  #leaveOthers(): void {
+  #retireNonLeaders(): void {
     for (const slot of this.#slots) {
       const { channel, opening } = slot;
-      if (opening !== undefined && !this.#topology.isRight(opening)) slot.opening = undefined;
-      if (channel !== undefined && !this.#topology.isRight(channel.address)) this.#retire(slot);
+      if (opening !== undefined && !this.#topology.mayBeLeader(opening)) slot.opening = undefined;
+      if (channel !== undefined && !this.#topology.mayBeLeader(channel.address)) this.#retire(slot);
       this.#openSoon(slot, 0); // unless it is connected, or backing off
     }
   }
 
-  #openAgain(slot: Slot, before: Channel, isTold: boolean): void {
-    if (before.isProven) this.#misses.clear();
-    slot.attempts = before.isProven ? 1 : slot.attempts + 1;
-    this.#openSoon(slot, this.#pauseMs(slot, isTold));
+  #openAgain(slot: Slot, before: Channel, isRedirect: boolean): void {
+    if (before.hasSucceeded) this.#timeoutCounts.clear();
+    slot.attempts = before.hasSucceeded ? 1 : slot.attempts + 1;
+    this.#openSoon(slot, this.#pauseMs(slot, isRedirect));
   }
 
-  #pauseMs({ attempts }: Slot, isTold: boolean): number {
+  #pauseMs({ attempts }: Slot, isRedirect: boolean): number {
     const { random } = this.#environment;
     const isAlone = this.#topology.addresses.length === 1;
-    return isAlone ? backoffMs(attempts, random) : seekDelayMs(attempts, isTold, random);
+    return isAlone ? backoffMs(attempts, random) : nextNodeDelayMs(attempts, isRedirect, random);
   }
 }

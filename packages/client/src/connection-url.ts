@@ -4,7 +4,7 @@ import {
   WIRE_PATH,
   checkDatabaseName,
 } from "@kvs/protocol/internal";
-import { badUrl, folderGiven, noUrl } from "./client-error.ts";
+import { badUrl, missingUrlError, pathAsUrlError } from "./client-error.ts";
 
 /** Where a client connects to. */
 export interface ConnectionTarget {
@@ -41,7 +41,7 @@ const NO_MEANING = "it contains unsupported parts";
  */
 export function parseConnectionUrl(given: string): ConnectionTarget {
   const url = textOf(given);
-  if (FOLDER.test(url)) throw folderGiven(url);
+  if (FOLDER.test(url)) throw pathAsUrlError(url);
   const match = /^(kvss?):\/\/(?:([^/?#]*)@)?([^/?#@]*)(?:\/([^/?#]*))?(?:\?([^?#@]*))?$/.exec(url);
   // Otherwise the part of a password before its slash would be shown as a host.
   if (match === null || match[4]?.includes("@") === true) throw badUrl(url, reasonFor(url));
@@ -148,7 +148,7 @@ function textOf(given: unknown): string {
   const isObject = typeof given === "object" && given !== null;
   const text = isObject && "href" in given ? given.href : undefined;
   if (typeof text === "string") return text;
-  throw noUrl(given);
+  throw missingUrlError(given);
 }
 
 function reasonFor(url: string): string {

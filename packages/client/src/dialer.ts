@@ -78,20 +78,20 @@ export class Dialer {
         { ...target, login, race, ...this.#transport },
         {
           ...handlers,
-          lost: (lost, cause) => {
-            if (lost.isBroken) this.#note(name, lost.connectionId);
-            handlers.lost(lost, cause);
+          onLost: (lost, cause) => {
+            if (lost.isBroken) this.#noteBroken(name, lost.connectionId);
+            handlers.onLost(lost, cause);
           },
         },
       );
     const channel = await this.#login.attempt(address, open);
-    const untold = (this.#broken.get(name) ?? []).filter((id) => !replaces.includes(id));
-    if (untold.length > 0) this.#broken.set(name, untold);
+    const unreported = (this.#broken.get(name) ?? []).filter((id) => !replaces.includes(id));
+    if (unreported.length > 0) this.#broken.set(name, unreported);
     else this.#broken.delete(name);
     return channel;
   }
 
-  #note(name: string, id: string | undefined): void {
+  #noteBroken(name: string, id: string | undefined): void {
     if (id === undefined) return;
     this.#broken.set(name, [...(this.#broken.get(name) ?? []), id].slice(-REPLACED_MAX));
   }

@@ -44,26 +44,37 @@ import {
   isPoll,
 } from "@kvs/protocol/internal";
 import { type Channel, HELLO_ID } from "./channel.ts";
-import { anotherLeads, clientClosed, loginChanged } from "./client-error.ts";
+import { clientClosedError, leaderChangedError, loginChangedError } from "./client-error.ts";
 import { type ClientLogin } from "./client-login.ts";
 import { type ClientSettings, REQUESTS_MAX_DEFAULT } from "./client-options.ts";
 import { NodeConnections, type NodeOptions } from "./node-connections.ts";
 import { Pacer } from "./pacer.ts";
-import { type AnswerReader, PendingRequest } from "./pending-request.ts";
+import { PendingRequest, type ResponseReader } from "./pending-request.ts";
 import { PendingRequests } from "./pending-requests.ts";
 import { PinnedFrames } from "./pinned-frames.ts";
 import { ReadPaths } from "./read-paths.ts";
-import { Repeater, isWriteUnderWay } from "./retry-queue.ts";
+import { RetryQueue, isWriteInFlight } from "./retry-queue.ts";
 import { type RequestFrame, RequestFrames } from "./request-frames.ts";
 import { type ChannelPath, type RequestPath } from "./request-path.ts";
-import { explained, lossOf, lostBefore, unreadable } from "./request-error.ts";
-import { ATTEMPTS_MAX, afterError, afterLimit, afterLoss, backoffMs } from "./retry-policy.ts";
+import {
+  explainUnknownRequest,
+  lostBoundRequestError,
+  lostRequestError,
+  malformedResponseError,
+} from "./request-error.ts";
+import {
+  ATTEMPTS_MAX,
+  backoffMs,
+  decideAfterError,
+  decideAfterLoss,
+  decideAfterRateLimit,
+} from "./retry-policy.ts";
 import { WriteSession } from "./write-session.ts";
 
 /** Bound to its connection, because the client wants the view of this particular node. */
 const STATUS: RequestKind = { ...requestKind(RequestCode.CLUSTER_STATUS)!, isBound: true };
 /** Why a write waits for a session that it never gets. */
-const ONLY_STANDBY = new Error(
+const ONLY_STANDBY_ERROR = new Error(
   "the URL lists only a standby cluster, which does not accept writes; add the hosts of the primary",
 );
 const OPEN_SESSION = requestKind(RequestCode.OPEN_SESSION)!;
@@ -84,22 +95,22 @@ const RELEASING_CODES: ReadonlySet<number> = new Set([
 const SHUTDOWN_TIMEOUT_PART = 0.2;
 
 /** Fewer answers are not worth a second frame. */
-const HALVED_ANSWERS_MIN = 32;
+const SPLIT_RESPONSES_MIN = 32;
 /** Requests for one key are cheap: with fewer than these, a second frame costs up to a sixth of their work. */
-const HALVED_CHEAP_MIN: ReadonlyMap<number, number> = new Map([
+const SPLIT_CHEAP_MIN: ReadonlyMap<number, number> = new Map([
   [RequestCode.GET, 128],
   [RequestCode.PUT, 256],
   [RequestCode.DELETE, 256],
 ]);
 
 /** How a server refuses a request that only later releases know. */
-const UNREADABLE_CODES: ReadonlySet<string> = new Set([
+const UNKNOWN_REQUEST_CODES: ReadonlySet<string> = new Set([
   "PROTOCOL_UNKNOWN_CODE",
   "PROTOCOL_BAD_REQUEST",
 ]);
 
 /** Errors that the other writes under way meet, too: the node has stopped leading, or the session is over. */
-const SHARED_CODES: ReadonlySet<string> = new Set([
+const ALL_WRITES_FAIL_CODES: ReadonlySet<string> = new Set([
   "RAFT_UNDECIDED",
   "SESSION_EXPIRED",
   "SHUTTING_DOWN",
@@ -109,8 +120,8 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   readonly pinned: ChannelPath = this;
   readonly isRepeatable = true;
   readonly login: ClientLogin;
-  readonly #replaced = new CancelSource();
-  readonly loginEnd: CancelSignal = this.#replaced.signal;
+  readonly #loginEndSource = new CancelSource();
+  readonly loginEnd: CancelSignal = this.#loginEndSource.signal;
   readonly #environment: Environment;
   readonly #settings: ClientSettings;
   readonly #nodes: NodeConnections;
@@ -124,10 +135,10 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   /** The same with the answers to pings. A read need not wait for what only a ping has told of. */
   #newestVersion = 0;
   /** The two lanes: requests for the leader, and reads that any node may answer. */
-  readonly #frames: RequestFrames;
-  readonly #anyNode: RequestFrames;
+  readonly #leaderLane: RequestFrames;
+  readonly #anyNodeLane: RequestFrames;
   readonly #pinned: PinnedFrames;
-  readonly #repeater: Repeater;
+  readonly #retries: RetryQueue;
   /** Of the channels on which requests wait for a rate. */
   readonly #pacers = new Map<Channel, Pacer>();
   /** Channels whose node no longer leads. It may still wait for a refused write that has gone to the new leader. */
@@ -150,39 +161,39 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#ids = new UuidSource(environment.clock, environment.random, environment.lastId);
     this.#sendsSingly = environment.hooks.buggify("client.single-requests");
     this.session = new WriteSession(environment, {
-      ask: (channel) => this.#askSession(channel),
-      opened: () => this.#pump(),
+      requestSession: (channel) => this.#requestSession(channel),
+      onOpened: () => this.#sendQueued(),
     });
-    this.#frames = new RequestFrames(this.session);
-    this.#anyNode = new RequestFrames(this.session);
-    this.#readPaths = new ReadPaths(this, this.#anyNode, options.settings);
+    this.#leaderLane = new RequestFrames(this.session);
+    this.#anyNodeLane = new RequestFrames(this.session);
+    this.#readPaths = new ReadPaths(this, this.#anyNodeLane, options.settings);
     this.#timer = new SweepTimer(environment.clock, (nowMs) => this.#sweep(nowMs));
     this.#pending = new PendingRequests({
       settings: options.settings,
       isAwaited: ({ kind }) => kind !== STATUS,
-      awaits: (isSo) => this.#timer.keepProcess(isSo),
+      onAwaited: (isAwaited) => this.#timer.keepProcess(isAwaited),
     });
-    this.#repeater = new Repeater({
+    this.#retries = new RetryQueue({
       clock: environment.clock,
       pending: this.#pending,
-      lane: this.#frames,
+      lane: this.#leaderLane,
       isOrdered: options.settings.connections === 1,
       flushSoon: (lane) => this.#flushSoon(lane),
       abandon: (channel) => {
         if (!this.#nodes.pool.has(channel))
-          this.#leaveBehind(channel, anotherLeads(), isWriteUnderWay);
+          this.#retryElsewhere(channel, leaderChangedError(), isWriteInFlight);
       },
     });
     this.#nodes = new NodeConnections(environment, options, {
-      opened: () => this.#opened(),
-      failed: (error) => this.#connectFailed(error),
-      answered: (reader, channel) => this.#answered(reader, channel),
-      drained: () => this.#pump(),
-      lost: (channel, cause) => this.#lost(channel, cause),
-      askStatus: (channel) => this.#askStatus(channel),
+      onOpened: () => this.#handleOpened(),
+      onFailed: (error) => this.#handleConnectError(error),
+      onResponses: (reader, channel) => this.#handleResponses(reader, channel),
+      onWritable: () => this.#sendQueued(),
+      onLost: (channel, cause) => this.#handleLostChannel(channel, cause),
+      requestStatus: (channel) => this.#requestStatus(channel),
       isBusy: (channel) => this.#pending.dueSinceMs(channel) !== undefined,
       dueSinceMs: (channel) => this.#pending.dueSinceMs(channel),
-      left: (channel, cause) => this.#leaveBehind(channel, cause, isAnswerableElsewhere),
+      retryElsewhere: (channel, cause) => this.#retryElsewhere(channel, cause, needsOtherNode),
     });
     this.#pinned = new PinnedFrames((channel, frame) => this.#nodes.send(channel, frame));
   }
@@ -208,7 +219,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     } catch (error) {
       if (!isKvsError(error)) throw error;
       this.#nodes.pool.keepOpen();
-      this.#connectFailed(error);
+      this.#handleConnectError(error);
       if (this.#closing !== undefined) return;
       this.#timer.start();
       if (error.details["isSignedOut"] !== true) throw error;
@@ -219,10 +230,10 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     for (const request of this.#pending.all()) {
       const isSent = request.channel !== undefined || request.isInDoubt;
       const outcome = isSent && request.kind.isWrite ? "unknown" : "none";
-      this.#pending.reject(request, loginChanged(outcome));
+      this.#pending.reject(request, loginChangedError(outcome));
     }
     void this.close();
-    this.#replaced.cancel(loginChanged("none"));
+    this.#loginEndSource.cancel(loginChangedError("none"));
   }
 
   /** Whether writes have numbers: the cluster remembers which it has executed. */
@@ -250,7 +261,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /** Whether a simulation has the client drop the answer to a BEGIN_AHEAD. Faults of the network seldom hit that moment. */
-  losesBegin(): boolean {
+  dropsBeginResponse(): boolean {
     return this.#environment.hooks.buggify("client.begin-lost");
   }
 
@@ -261,19 +272,19 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /** Updates the topology from the status of a channel's node, and switches to the leader. */
-  learn(status: ClusterStatus, channel: Channel): ClusterStatus {
+  updateTopology(status: ClusterStatus, channel: Channel): ClusterStatus {
     this.#nodes.learn(status, channel);
     return status;
   }
 
   /** The path for reads with these options. @throws {KvsError} `BAD_OPTION`. */
-  readsAs(options?: ReadOptions): RequestPath {
+  readPath(options?: ReadOptions): RequestPath {
     return this.#readPaths.get(options);
   }
 
   begin(kind: RequestKind, fields: number): FrameWriter {
     const isNumbered = kind.isWrite && this.hasSessions;
-    return this.beginIn(this.#frames, kind, { fields, isNumbered });
+    return this.beginIn(this.#leaderLane, kind, { fields, isNumbered });
   }
 
   /** As `begin`, in one of the lanes. */
@@ -288,33 +299,33 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   abort(error: unknown): boolean {
-    return this.#frames.abort(error);
+    return this.#leaderLane.abort(error);
   }
 
   /** Ends the request that was begun, and resolves with its answer as decoded by `read`. */
-  submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T> {
-    return this.submitIn(this.#frames, kind, read, span);
+  submit<T>(kind: RequestKind, read: ResponseReader<T>, span?: Span): Promise<T> {
+    return this.submitIn(this.#leaderLane, kind, read, span);
   }
 
   /** As `submit`, for what `beginIn` began. */
   submitIn<T>(
     lane: RequestFrames,
     kind: RequestKind,
-    read: AnswerReader<T>,
+    read: ResponseReader<T>,
     span?: Span,
   ): Promise<T> {
     const id = this.#pending.lastId;
     lane.end();
     return new Promise<T>((resolve, reject) => {
       // One reading of the clock serves all requests of a frame.
-      const nowMs = lane.isFilling ? lane.writtenMs : this.#environment.clock.monotonicMs();
+      const nowMs = lane.isFilling ? lane.startedMs : this.#environment.clock.monotonicMs();
       const deadlineMs = nowMs + this.#settings.timeoutMs;
       const request = new PendingRequest<T>({ kind, id, deadlineMs, read, resolve, reject, lane });
       request.span = span;
       lane.add(request as PendingRequest, nowMs);
       this.#pending.add(request as PendingRequest);
       this.#timer.arm(deadlineMs);
-      if (lane.count === this.#halfCount && this.#sendsHalf(lane, kind)) this.#flush();
+      if (lane.count === this.#halfCount && this.#shouldSendHalf(lane, kind)) this.#flush();
       else this.#flushSoon(lane);
     });
   }
@@ -323,9 +334,9 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
    * Callers that were answered together ask again together, and client, server and disk would work in turns. So an idle
    * server gets the first half early. Not over several connections, where the second half could overtake it.
    */
-  #sendsHalf(lane: RequestFrames, { code }: RequestKind): boolean {
-    if (lane !== this.#frames || this.#settings.connections > 1) return false;
-    return this.#pending.size === lane.count && 2 * lane.count >= (HALVED_CHEAP_MIN.get(code) ?? 0);
+  #shouldSendHalf(lane: RequestFrames, { code }: RequestKind): boolean {
+    if (lane !== this.#leaderLane || this.#settings.connections > 1) return false;
+    return this.#pending.size === lane.count && 2 * lane.count >= (SPLIT_CHEAP_MIN.get(code) ?? 0);
   }
 
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {
@@ -340,11 +351,11 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /** A channel to the leader on which a BEGIN_AHEAD overtakes no earlier request; `undefined` if the begin has to be awaited. */
-  readyChannel(): Channel | undefined {
+  beginAheadChannel(): Channel | undefined {
     // A program that has fitted the limit to its own calls has no room for a begin beside them, nor for repeating one.
     if (this.#settings.requestsMax < REQUESTS_MAX_DEFAULT) return undefined;
-    if (this.#frames.isFilling) this.#flush();
-    if (this.#pacers.size > 0 || this.#frames.isWaiting(this.#environment.clock.monotonicMs()))
+    if (this.#leaderLane.isFilling) this.#flush();
+    if (this.#pacers.size > 0 || this.#leaderLane.hasQueued(this.#environment.clock.monotonicMs()))
       return undefined;
     return this.#pickLeader();
   }
@@ -366,30 +377,30 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /** Sends the requests buffered for this channel. @returns Whether there were any. */
-  cutOn(channel: Channel): boolean {
-    return this.#pinned.cut(channel);
+  flushOn(channel: Channel): boolean {
+    return this.#pinned.flushOn(channel);
   }
 
-  sent(): Promise<void> {
+  endOfTurn(): Promise<void> {
     return new Promise((resolve) => this.#environment.clock.defer(resolve));
   }
 
   submitOn<T>(
     channel: Channel,
     kind: RequestKind,
-    read: AnswerReader<T>,
+    read: ResponseReader<T>,
     transaction?: string,
   ): Promise<T> {
     const id = this.#pending.lastId;
     const sizeBytes = this.#pinned.end(channel);
     if (!channel.isAlive) {
       this.#pinned.forget(channel);
-      return Promise.reject(lostBefore(transaction, undefined)); // it was never sent
+      return Promise.reject(lostBoundRequestError(transaction, undefined)); // it was never sent
     }
     return new Promise<T>((resolve, reject) => {
       const nowMs = this.#environment.clock.monotonicMs();
       const deadlineMs = nowMs + this.#settings.timeoutMs;
-      const lane = this.#frames;
+      const lane = this.#leaderLane;
       const request = new PendingRequest<T>({ kind, id, deadlineMs, read, resolve, reject, lane });
       request.channel = channel;
       request.sentMs = nowMs;
@@ -405,21 +416,21 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
    * Implements `CallerContext.shutdown` for the request that was submitted last. A read times out
    * at once, and so does a write that has no connection to be sent on.
    */
-  expireOnShutdown<T>(answer: Promise<T>, shutdown: CancelSignal): Promise<T> {
+  expireOnShutdown<T>(response: Promise<T>, shutdown: CancelSignal): Promise<T> {
     const request = this.#pending.get(this.#pending.lastId);
     const expire = (): void => {
       if (request === undefined) return;
       const isAwaited =
         request.kind.isWrite &&
         (request.isInDoubt || (request.channel ?? this.#nodes.pool.pick()) !== undefined);
-      const restMs = isAwaited ? this.#settings.timeoutMs * SHUTDOWN_TIMEOUT_PART : 0;
-      const endMs = this.#environment.clock.monotonicMs() + restMs;
+      const graceMs = isAwaited ? this.#settings.timeoutMs * SHUTDOWN_TIMEOUT_PART : 0;
+      const endMs = this.#environment.clock.monotonicMs() + graceMs;
       request.deadlineMs = Math.min(request.deadlineMs, endMs);
       if (!request.isSettled) this.#timer.arm(endMs);
     };
     if (shutdown.aborted) expire();
     shutdown.addEventListener("abort", expire);
-    return answer.finally(() => shutdown.removeEventListener("abort", expire));
+    return response.finally(() => shutdown.removeEventListener("abort", expire));
   }
 
   /** Refuses new requests, waits for the pending ones, then closes the connections. */
@@ -432,13 +443,13 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     for (const request of this.#pending.all()) {
       // No caller awaits a status, and a poll ends with its database.
       if (request.kind === STATUS || isPoll(request.kind))
-        this.#pending.reject(request, clientClosed());
+        this.#pending.reject(request, clientClosedError());
     }
     // A commit that waits for the session is not pending yet. It resumes before this function does.
     if (this.session.opening !== undefined) await this.session.opening;
     await this.#pending.idle();
     for (const pacer of this.#pacers.values()) pacer.takeAll();
-    this.#repeater.close();
+    this.#retries.close();
     this.#nodes.close();
     this.#timer.stop();
   }
@@ -453,7 +464,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   requireOpen(): void {
     if (this.#closing === undefined) return;
     throwIfCanceled(this.loginEnd);
-    throw clientClosed();
+    throw clientClosedError();
   }
 
   /** Flushes at the end of the turn, or at once if the frame is large. */
@@ -471,37 +482,37 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
 
   #flush(): void {
     this.#pinned.flush();
-    this.#frames.cut();
-    this.#anyNode.cut();
-    this.#pump();
+    this.#leaderLane.finishFrame();
+    this.#anyNodeLane.finishFrame();
+    this.#sendQueued();
   }
 
   /** Sends waiting frames for as long as a connection takes them. */
-  #pump(): void {
-    if (!this.#repeater.isHolding || this.#repeater.release()) {
-      this.#pumpLane(this.#frames, () => this.#pickLeader());
+  #sendQueued(): void {
+    if (!this.#retries.isHolding || this.#retries.release()) {
+      this.#sendLane(this.#leaderLane, () => this.#pickLeader());
     }
-    this.#pumpLane(this.#anyNode, () => this.#nodes.members.pick(this.#anyNode.hasPoll));
+    this.#sendLane(this.#anyNodeLane, () => this.#nodes.members.pick(this.#anyNodeLane.hasPoll));
   }
 
   /** The channel for the next frame to the leader. A new one waits for what is still open on the one before. */
   #pickLeader(): Channel | undefined {
-    if (this.#repeater.isHolding) return undefined;
+    if (this.#retries.isHolding) return undefined;
     const channel = this.#nodes.pool.pick();
     const before = this.#lastChannel;
     if (channel === undefined || channel === before || this.#settings.connections > 1)
       return channel;
     this.#lastChannel = channel;
     if (before === undefined) return channel;
-    this.#repeater.awaitWrites();
+    this.#retries.awaitWrites();
     this.#sendInOrder([], before);
-    this.#flushSoon(this.#frames);
+    this.#flushSoon(this.#leaderLane);
     return undefined;
   }
 
-  #pumpLane(lane: RequestFrames, pick: () => Channel | undefined): void {
+  #sendLane(lane: RequestFrames, pick: () => Channel | undefined): void {
     const nowMs = this.#environment.clock.monotonicMs();
-    while (lane.isWaiting(nowMs)) {
+    while (lane.hasQueued(nowMs)) {
       const channel = pick();
       if (channel === undefined) return;
       if (lane.needsSession && !this.session.isOpen) {
@@ -510,9 +521,9 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       }
       const frame = lane.take(nowMs);
       const pacer = this.#pacers.get(channel);
-      if (pacer?.holds(frame) === true) pacer.hold(frame.requests);
+      if (pacer?.mustHold(frame) === true) pacer.hold(frame.requests);
       else this.#send(channel, frame, nowMs);
-      if (frame.session !== undefined) this.session.keepRoom(channel);
+      if (frame.session !== undefined) this.session.rotateIfNeeded(channel);
     }
   }
 
@@ -526,51 +537,56 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /** @throws {KvsError} `PROTOCOL_…`, `CODEC_…` for a frame that holds no answers. */
-  #answered(reader: FrameReader, channel: Channel): void {
+  #handleResponses(reader: FrameReader, channel: Channel): void {
     const redirected: PendingRequest[] = [];
     const pendingBefore = this.#pending.size;
-    let hasAnswers = false;
+    let hasResponses = false;
     let hasPing = false;
     while (reader.next()) {
       if (reader.id === NO_REQUEST) {
-        this.#noted(reader, channel);
+        this.#handleNotice(reader, channel);
         continue;
       }
       const request = this.#findRequest(reader.id, channel);
       if (request === undefined) {
         if (reader.id !== HELLO_ID) continue; // it came too late
         hasPing = true;
-        channel.answeredOwn(reader);
+        channel.handleOwnResponse(reader);
         continue;
       }
-      hasAnswers = true;
-      if (reader.code === ResponseStatus.OK) this.#succeed(request, reader, channel);
-      else this.#refused(request, this.login.explain(explained(readError(reader))), redirected);
+      hasResponses = true;
+      if (reader.code === ResponseStatus.OK) this.#handleResult(request, reader, channel);
+      else
+        this.#handleError(
+          request,
+          this.login.explain(explainUnknownRequest(readError(reader))),
+          redirected,
+        );
     }
-    if (hasAnswers) this.#seenVersion = Math.max(this.#seenVersion, channel.version);
-    if (hasPing) this.#nodes.members.pinged(channel);
-    const answers = pendingBefore - this.#pending.size;
-    this.#halfCount = answers < HALVED_ANSWERS_MIN ? 0 : answers >> 1;
-    if (redirected.length === 0) this.#pacers.get(channel)?.answered();
+    if (hasResponses) this.#seenVersion = Math.max(this.#seenVersion, channel.version);
+    if (hasPing) this.#nodes.members.handlePingResponse(channel);
+    const settledCount = pendingBefore - this.#pending.size;
+    this.#halfCount = settledCount < SPLIT_RESPONSES_MIN ? 0 : settledCount >> 1;
+    if (redirected.length === 0) this.#pacers.get(channel)?.handleResponses();
     else this.#sendInOrder(redirected, channel);
-    if (this.#repeater.isHolding) this.#pump();
+    if (this.#retries.isHolding) this.#sendQueued();
   }
 
   /** Resends requests of a channel, and those that wait for its rate, in the order of their calls. */
   #sendInOrder(requests: readonly PendingRequest[], channel: Channel): void {
-    this.#repeater.sendInOrder([...requests, ...(this.#pacers.get(channel)?.takeAll() ?? [])]);
+    this.#retries.sendInOrder([...requests, ...(this.#pacers.get(channel)?.takeAll() ?? [])]);
   }
 
   /** Handles a message without a request: a note of the newest version, or the reason why the server closes. */
-  #noted(reader: FrameReader, channel: Channel): void {
+  #handleNotice(reader: FrameReader, channel: Channel): void {
     if (reader.code !== ResponseStatus.OK) {
-      channel.goodbye(readError(reader));
+      channel.handleGoodbye(readError(reader));
       return;
     }
     channel.version = reader.uint();
     this.#newestVersion = Math.max(this.#newestVersion, channel.version);
     const members = reader.uintIfAny();
-    if (members !== undefined) this.#nodes.membersChanged(channel, members);
+    if (members !== undefined) this.#nodes.noteMembersVersion(channel, members);
   }
 
   #findRequest(id: number, channel: Channel): PendingRequest | undefined {
@@ -578,38 +594,41 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return request?.channel === channel ? request : undefined;
   }
 
-  #succeed(request: PendingRequest, reader: FrameReader, channel: Channel): void {
+  #handleResult(request: PendingRequest, reader: FrameReader, channel: Channel): void {
     let value: unknown;
     try {
       value = request.read(reader, channel);
     } catch (cause) {
-      this.#pending.reject(request, unreadable(request, cause));
+      this.#pending.reject(request, malformedResponseError(request, cause));
       throw cause;
     }
     if (request.kind !== STATUS) channel.prove(); // any node answers that
     this.#pending.resolve(request, value);
   }
 
-  #refused(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
+  #handleError(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
     request.lastError = error;
     if (error.code === "RATE_LIMITED") {
-      this.#limited(request, error, redirected);
+      this.#handleRateLimit(request, error, redirected);
       return;
     }
     if (!this.#isRefusedBehindOther(request, error)) request.attempts++;
-    const isMisled = error.code === "NOT_LEADER" && request.channel !== undefined;
-    if (isMisled) this.#misled(request, error);
-    if (error.code === "SESSION_EXPIRED") this.session.expired(error.details["session"]);
-    if (afterError(request, error) === "fail") {
+    const isNotLeader = error.code === "NOT_LEADER" && request.channel !== undefined;
+    if (isNotLeader) this.#handleNotLeader(request, error);
+    if (error.code === "SESSION_EXPIRED") this.session.markExpired(error.details["session"]);
+    if (decideAfterError(request, error) === "fail") {
       // A node of an older release cannot tell whether a newer one has executed the first copy.
-      const isUnknown = request.isInDoubt && UNREADABLE_CODES.has(error.code);
-      this.#pending.reject(request, isUnknown ? lossOf(request, error, "unknown") : error);
+      const isUnknown = request.isInDoubt && UNKNOWN_REQUEST_CODES.has(error.code);
+      this.#pending.reject(
+        request,
+        isUnknown ? lostRequestError(request, error, "unknown") : error,
+      );
       return;
     }
     if (error.outcome === "unknown") request.isInDoubt = request.isNumbered;
     else if (error.code === "SESSION_EXPIRED") request.isInDoubt = false;
-    if (isMisled) redirected.push(request);
-    else this.#repeatLater(request, error, redirected);
+    if (isNotLeader) redirected.push(request);
+    else this.#retryLater(request, error, redirected);
   }
 
   /** Such a write has not had an attempt of its own. */
@@ -617,26 +636,26 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return isPaced(request, error) && this.#pacers.get(request.channel!)?.isPausing === true;
   }
 
-  #repeatLater(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
+  #retryLater(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
     // Random pauses would shuffle the writes that waited for one lock, and the server accepts them only in order.
     const hasWaited = error.code === "TXN_LOCK_TIMEOUT";
     const pauseMs = hasWaited ? 0 : backoffMs(request.attempts, this.#environment.random);
     if (isPaced(request, error)) this.#paceRefused(request, error, pauseMs, redirected);
-    else if (request.isNumbered && SHARED_CODES.has(error.code)) {
-      this.#repeater.sendInOrder([request], pauseMs);
+    else if (request.isNumbered && ALL_WRITES_FAIL_CODES.has(error.code)) {
+      this.#retries.sendInOrder([request], pauseMs);
     } else if (
       request.isNumbered &&
       !request.isInDoubt &&
-      this.session.isResting(request.sequence)
+      this.session.isParked(request.sequence)
     ) {
       // The server keeps the order within a session only, so a later write of its key may have come first.
       this.#pending.reject(request, error);
-    } else this.#repeater.sendLater(request, pauseMs);
+    } else this.#retries.sendLater(request, pauseMs);
   }
 
-  #limited(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
+  #handleRateLimit(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
     const leftMs = request.deadlineMs - this.#environment.clock.monotonicMs();
-    if (afterLimit(request, error, leftMs) === "fail") {
+    if (decideAfterRateLimit(request, error, leftMs) === "fail") {
       this.#pending.reject(request, error);
       return;
     }
@@ -651,67 +670,67 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   ): void {
     const channel = request.channel!;
     if (this.#deposed.has(channel)) redirected.push(request);
-    else (this.#pacers.get(channel) ?? this.#pace(channel)).refused(request, error, pauseMs);
+    else (this.#pacers.get(channel) ?? this.#addPacer(channel)).addRefused(request, error, pauseMs);
   }
 
-  #pace(channel: Channel): Pacer {
+  #addPacer(channel: Channel): Pacer {
     const pacer = new Pacer(channel, {
       environment: this.#environment,
       session: this.session,
       pending: this.#pending,
       send: (to, frame, nowMs) => this.#send(to, frame, nowMs),
-      sendElsewhere: (requests) => this.#repeater.sendInOrder(requests),
-      done: () => this.#pacers.delete(channel),
+      sendElsewhere: (requests) => this.#retries.sendInOrder(requests),
+      onDone: () => this.#pacers.delete(channel),
     });
     this.#pacers.set(channel, pacer);
     return pacer;
   }
 
   /** The node that was asked does not lead, or has no data. */
-  #misled({ lane, channel }: PendingRequest, error: KvsError): void {
-    if (lane === this.#frames) {
+  #handleNotLeader({ lane, channel }: PendingRequest, error: KvsError): void {
+    if (lane === this.#leaderLane) {
       this.#deposed.add(channel!);
-      this.#nodes.pool.misled(channel!, error);
+      this.#nodes.pool.handleNotLeader(channel!, error);
     } else this.#nodes.members.avoid(channel!);
   }
 
   /** Handles a closed channel, whose pending answers will never arrive. */
-  #lost(channel: Channel, cause: KvsError): void {
+  #handleLostChannel(channel: Channel, cause: KvsError): void {
     this.#pinned.forget(channel);
     this.#deposed.delete(channel);
-    this.#leaveBehind(channel, cause, () => true);
+    this.#retryElsewhere(channel, cause, () => true);
   }
 
   /** Resends a channel's pending requests elsewhere if that is safe, and rejects the others. */
-  #leaveBehind(
+  #retryElsewhere(
     channel: Channel,
     cause: KvsError,
-    concerns: (request: PendingRequest) => boolean,
+    isAffected: (request: PendingRequest) => boolean,
   ): void {
-    const again: PendingRequest[] = [];
+    const retries: PendingRequest[] = [];
     for (const request of this.#pending.all()) {
-      if (request.channel !== channel || !concerns(request)) continue;
+      if (request.channel !== channel || !isAffected(request)) continue;
       request.lastError = cause;
-      if (afterLoss(request, true) === "again") {
+      if (decideAfterLoss(request, true) === "again") {
         request.isInDoubt = request.isNumbered;
-        again.push(request);
-      } else this.#pending.reject(request, lossOf(request, cause, "unknown"));
+        retries.push(request);
+      } else this.#pending.reject(request, lostRequestError(request, cause, "unknown"));
     }
-    this.#sendInOrder(again, channel);
+    this.#sendInOrder(retries, channel);
   }
 
-  #opened(): void {
+  #handleOpened(): void {
     this.#connectError = undefined;
-    this.#pump();
+    this.#sendQueued();
   }
 
   /** Queued requests fail at once if the error is not retryable; otherwise they wait until their deadline. */
-  #connectFailed(error: KvsError): void {
+  #handleConnectError(error: KvsError): void {
     this.#connectError = error;
     if (error.retryable) return;
     for (const request of this.#pending.all()) {
       if (request.channel !== undefined) continue;
-      const known = request.isInDoubt ? lossOf(request, error, "unknown") : error;
+      const known = request.isInDoubt ? lostRequestError(request, error, "unknown") : error;
       this.#pending.reject(request, known);
     }
   }
@@ -719,11 +738,11 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   /** Rejects overdue requests and maintains the connections. */
   #sweep(nowMs: number): number {
     this.#nodes.sweep(nowMs, this.#newestVersion);
-    const cause = this.#connectError ?? (this.#nodes.isOnStandby ? ONLY_STANDBY : undefined);
+    const cause = this.#connectError ?? (this.#nodes.isOnStandby ? ONLY_STANDBY_ERROR : undefined);
     return this.#pending.expire(nowMs, cause);
   }
 
-  #askStatus(channel: Channel): Promise<ClusterStatus> {
+  #requestStatus(channel: Channel): Promise<ClusterStatus> {
     try {
       this.beginOn(channel, STATUS, 0);
     } catch (error) {
@@ -733,7 +752,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /** Opens a session, even while the client closes, because pending writes need it. */
-  #askSession(channel: Channel): Promise<number> {
+  #requestSession(channel: Channel): Promise<number> {
     this.beginAdmittedOn(channel, OPEN_SESSION, 0);
     return this.submitOn(channel, OPEN_SESSION, (reader) => reader.uint());
   }
@@ -741,11 +760,11 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
 
 /** Whether a refused request waits with the other writes of its channel until the server has room. */
 function isPaced(request: PendingRequest, { code }: KvsError): boolean {
-  return code === "OVERLOADED" && isWriteUnderWay(request);
+  return code === "OVERLOADED" && isWriteInFlight(request);
 }
 
 /** A deposed or removed node still serves its cursors and its status. All other requests must go to another node. */
-function isAnswerableElsewhere({ kind, transaction }: PendingRequest): boolean {
+function needsOtherNode({ kind, transaction }: PendingRequest): boolean {
   return kind !== STATUS && (transaction !== undefined || !CURSOR_CODES.has(kind.code));
 }
 
@@ -756,15 +775,15 @@ const SWEEP_MIN_MS = 10; // and the shortest
 /** A periodic timer that fires early for a deadline. */
 class SweepTimer {
   readonly #clock: Clock;
-  readonly #call: (nowMs: number) => number;
+  readonly #sweep: (nowMs: number) => number;
   #timer: Timer | undefined;
   #dueMs = Infinity;
-  #isNeeded = false;
+  #keepsProcess = false;
 
   /** @param call The sweep. Returns the latest time for the next one. */
-  constructor(clock: Clock, call: (nowMs: number) => number) {
+  constructor(clock: Clock, sweep: (nowMs: number) => number) {
     this.#clock = clock;
-    this.#call = call;
+    this.#sweep = sweep;
   }
 
   start(): void {
@@ -772,9 +791,9 @@ class SweepTimer {
   }
 
   /** Sets whether the timer keeps the process alive. */
-  keepProcess(isNeeded: boolean): void {
-    this.#isNeeded = isNeeded;
-    this.#timer?.keepProcess?.(isNeeded);
+  keepProcess(keepsProcess: boolean): void {
+    this.#keepsProcess = keepsProcess;
+    this.#timer?.keepProcess?.(keepsProcess);
   }
 
   /** Makes the timer fire no later than `dueMs`. */
@@ -783,17 +802,17 @@ class SweepTimer {
     this.#timer?.cancel();
     this.#dueMs = dueMs;
     const delayMs = Math.max(0, dueMs - this.#clock.monotonicMs());
-    this.#timer = this.#clock.schedule(delayMs, () => this.#due());
-    if (!this.#isNeeded) this.#timer.keepProcess?.(false);
+    this.#timer = this.#clock.schedule(delayMs, () => this.#fire());
+    if (!this.#keepsProcess) this.#timer.keepProcess?.(false);
   }
 
   stop(): void {
     this.#timer?.cancel();
   }
 
-  #due(): void {
+  #fire(): void {
     const nowMs = this.#clock.monotonicMs();
-    const nextMs = Math.min(this.#call(nowMs), nowMs + SWEEP_MS);
+    const nextMs = Math.min(this.#sweep(nowMs), nowMs + SWEEP_MS);
     this.#dueMs = Infinity;
     this.arm(Math.max(nextMs, nowMs + SWEEP_MIN_MS));
   }

@@ -29,7 +29,7 @@ import {
   readClusterStatus,
 } from "@kvs/protocol/internal";
 import { type Channel, type ChannelHandlers } from "./channel.ts";
-import { anotherLeads, deadConnection } from "./client-error.ts";
+import { deadConnectionError, leaderChangedError } from "./client-error.ts";
 import { type HostAddress, describeHost } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { type Topology, isSame } from "./topology.ts";
@@ -41,9 +41,9 @@ const MUTE_MS = 1000;
 /** Caps `MUTE_MS` at this share of the request timeout, which leaves time to retry elsewhere. */
 const MUTE_SHARE = 0.2;
 /** The interval between checks. */
-const LOOK_MS = 150;
+const CHECK_MS = 150;
 /** The timeout of a status request, and the shortest interval between two of them to one node. */
-const ANSWER_MS = 1000;
+const STATUS_MS = 1000;
 /** That interval grows to this share of the time already waited, since the request may be a long count. */
 const ASK_SHARE = 0.25;
 /** While a node is silent, the interval is only this share of the time waited. */
@@ -67,7 +67,7 @@ export interface ScoutOptions {
   /** Updates the topology from the status of the node at this address. */
   readonly learn: (status: ClusterStatus, address: HostAddress) => void;
   /** The channel's node has lost its leadership while requests for the leader are pending. */
-  readonly deposed: (channel: Channel) => void;
+  readonly onDeposed: (channel: Channel) => void;
 }
 
 /** Watches the channels on which answers are due. */
@@ -98,7 +98,7 @@ export class LeaderScout {
   watch(channel: Channel): void {
     if (this.#isClosed) return;
     this.#watched.add(channel);
-    this.#lookSoon();
+    this.#checkSoon();
   }
 
   /** Watches an attempt to connect, until the returned function is called. @param distanceMs As `Channel.distanceMs`. */
@@ -109,7 +109,7 @@ export class LeaderScout {
     const { members, areMembersInUrl } = this.#options.topology;
     if (!this.#isClosed && (areMembersInUrl || members.some((each) => isSame(each, address)))) {
       this.#dials.add(dial);
-      this.#lookSoon();
+      this.#checkSoon();
     }
     return () => void this.#dials.delete(dial);
   }
@@ -118,7 +118,7 @@ export class LeaderScout {
   sweep(nowMs: number): void {
     if (nowMs - this.#otherSiteMs < OTHER_SITE_MS) return;
     this.#otherSiteMs = nowMs;
-    this.#askOtherSite(ANSWER_MS);
+    this.#askOtherSite(STATUS_MS);
   }
 
   close(): void {
@@ -129,11 +129,11 @@ export class LeaderScout {
     this.#dials.clear();
   }
 
-  #look(): void {
+  #check(): void {
     this.#timer = undefined;
     const nowMs = this.#environment.clock.monotonicMs();
     const late = this.#findLate(nowMs);
-    if (this.#watched.size > 0 || this.#dials.size > 0) this.#lookSoon();
+    if (this.#watched.size > 0 || this.#dials.size > 0) this.#checkSoon();
     const { topology } = this.#options;
     for (const { address, sinceMs } of this.#dials) {
       const waitedMs = nowMs - sinceMs;
@@ -142,7 +142,7 @@ export class LeaderScout {
     }
     if (late.size === 0) {
       for (const [name, atMs] of this.#askedMs) {
-        if (nowMs - atMs >= ANSWER_MS) this.#askedMs.delete(name);
+        if (nowMs - atMs >= STATUS_MS) this.#askedMs.delete(name);
       }
       return;
     }
@@ -150,38 +150,39 @@ export class LeaderScout {
     // Sending a ping restarts `silentMs`, so an unanswered ping of an earlier check counts too.
     const isSilent = channels.some(
       (each) =>
-        each.silentMs(nowMs) >= LATE_MS + each.distanceMs || each.muteMs(nowMs) > each.distanceMs,
+        each.silentMs(nowMs) >= LATE_MS + each.distanceMs ||
+        each.pingLateMs(nowMs) > each.distanceMs,
     );
-    for (const channel of channels) channel.ask(nowMs);
+    for (const channel of channels) channel.ping(nowMs);
     this.#leaveDeposed(nowMs);
     const waitedMs = Math.max(...late.values());
     this.#askOthers(
       topology.addresses,
       channels.map(({ address }) => address),
-      isSilent ? waitedMs * SILENT_ASK_SHARE : Math.max(ANSWER_MS, waitedMs * ASK_SHARE),
+      isSilent ? waitedMs * SILENT_ASK_SHARE : Math.max(STATUS_MS, waitedMs * ASK_SHARE),
     );
     for (const channel of channels) {
-      if (this.#isMute(channel, nowMs)) this.#ask(channel.address, ANSWER_MS);
+      if (this.#isMute(channel, nowMs)) this.#ask(channel.address, STATUS_MS);
     }
   }
 
-  #lookSoon(): void {
-    this.#timer ??= scheduleUpkeep(this.#environment.clock, LOOK_MS, () => this.#look());
+  #checkSoon(): void {
+    this.#timer ??= scheduleUpkeep(this.#environment.clock, CHECK_MS, () => this.#check());
   }
 
-  #askOthers(all: readonly HostAddress[], late: readonly HostAddress[], restMs: number): void {
+  #askOthers(all: readonly HostAddress[], late: readonly HostAddress[], intervalMs: number): void {
     const others = all.filter((each) => !late.some((address) => isSame(each, address)));
-    for (const address of others.slice(0, ASKED_MAX)) this.#ask(address, restMs);
-    this.#askOtherSite(Math.max(restMs, ANSWER_MS));
+    for (const address of others.slice(0, ASKED_MAX)) this.#ask(address, intervalMs);
+    this.#askOtherSite(Math.max(intervalMs, STATUS_MS));
   }
 
   /** Rule 5. Asks one host, and the next one at the next call. */
-  #askOtherSite(restMs: number): void {
+  #askOtherSite(intervalMs: number): void {
     const { otherSeeds, timelineStart } = this.#options.topology;
     const seeds = otherSeeds.filter(
       (seed) => this.#timelines.get(describeHost(seed)) !== timelineStart,
     );
-    if (seeds.length > 0) this.#ask(seeds[this.#seedTurn++ % seeds.length]!, restMs);
+    if (seeds.length > 0) this.#ask(seeds[this.#seedTurn++ % seeds.length]!, intervalMs);
   }
 
   /** The late channels and their delays. Stops watching channels without pending requests. */
@@ -197,26 +198,26 @@ export class LeaderScout {
 
   /** Whether a ping has been unanswered for so long that the channel may be dead. */
   #isMute(channel: Channel, nowMs: number): boolean {
-    return channel.muteMs(nowMs) >= this.#muteMs;
+    return channel.pingLateMs(nowMs) >= this.#muteMs;
   }
 
   #leaveDeposed(nowMs: number): void {
-    const { topology, deposed } = this.#options;
+    const { topology, onDeposed } = this.#options;
     for (const channel of this.#findLate(nowMs).keys()) {
       if (!topology.isDeposed(channel.address)) continue;
-      if (this.#isMute(channel, nowMs)) channel.abandon(anotherLeads());
-      else deposed(channel);
+      if (this.#isMute(channel, nowMs)) channel.abandon(leaderChangedError());
+      else onDeposed(channel);
     }
   }
 
-  /** Requests a node's status over a new connection, at most once in `restMs`. */
-  #ask(address: HostAddress, restMs: number): void {
+  /** Requests a node's status over a new connection, at most once in `intervalMs`. */
+  #ask(address: HostAddress, intervalMs: number): void {
     const name = describeHost(address);
     const nowMs = this.#environment.clock.monotonicMs();
-    const restedMs = nowMs - (this.#askedMs.get(name) ?? -Infinity);
-    if (restedMs < restMs) return;
+    const elapsedMs = nowMs - (this.#askedMs.get(name) ?? -Infinity);
+    if (elapsedMs < intervalMs) return;
     if (this.#options.isWeb) {
-      if (restedMs < ANSWER_MS || this.#asking.has(name)) return;
+      if (elapsedMs < STATUS_MS || this.#asking.has(name)) return;
       this.#asking.add(name);
     }
     this.#askedMs.set(name, nowMs);
@@ -235,27 +236,27 @@ export class LeaderScout {
     );
     const ids = suspects.flatMap(({ connectionId }) => connectionId ?? []);
     const handlers: ChannelHandlers = {
-      answered: (reader, from) => this.#answered(reader, from, suspects),
-      drained: () => undefined,
-      draining: () => undefined,
+      onResponses: (reader, from) => this.#handleStatus(reader, from, suspects),
+      onWritable: () => undefined,
+      onGoodbye: () => undefined,
       isBusy: () => false, // no caller awaits the answer
-      lost: () => undefined,
+      onLost: () => undefined,
     };
-    const channel = await this.#options.dialer.dial(address, ANSWER_MS, handlers, {
+    const channel = await this.#options.dialer.dial(address, STATUS_MS, handlers, {
       suspects: ids,
     });
     if (channel.isAlive) channel.send(statusRequest());
-    scheduleUpkeep(clock, ANSWER_MS, () => channel.close());
+    scheduleUpkeep(clock, STATUS_MS, () => channel.close());
   }
 
   /** @param suspects Other channels to the node that just answered, which may be dead. */
-  #answered(reader: FrameReader, from: Channel, suspects: readonly Channel[]): void {
+  #handleStatus(reader: FrameReader, from: Channel, suspects: readonly Channel[]): void {
     if (!reader.next() || reader.id !== STATUS_ID) return;
     from.close();
     const nowMs = this.#environment.clock.monotonicMs();
     for (const channel of suspects) {
-      if (from.held.includes(channel.connectionId ?? "")) channel.noteHeld(nowMs);
-      else if (this.#isMute(channel, nowMs)) channel.abandon(deadConnection());
+      if (from.aliveSuspects.includes(channel.connectionId ?? "")) channel.markAlive(nowMs);
+      else if (this.#isMute(channel, nowMs)) channel.abandon(deadConnectionError());
     }
     if (this.#isClosed || reader.code !== ResponseStatus.OK) return; // no status to use
     this.#options.learn(readClusterStatus(reader.bytes()), from.address);
@@ -267,7 +268,7 @@ export class LeaderScout {
 
 function statusRequest(): Uint8Array {
   const frame = new FrameWriter();
-  frame.beginRequest(0, STATUS_ID, RequestCode.CLUSTER_STATUS, ANSWER_MS);
+  frame.beginRequest(0, STATUS_ID, RequestCode.CLUSTER_STATUS, STATUS_MS);
   frame.end();
   return frame.take();
 }

@@ -20,7 +20,7 @@ import { type Dialer } from "./dialer.ts";
 import { type ReadNode, type Topology } from "./topology.ts";
 
 /** How long the client leaves a node alone that failed or could not answer. */
-const REST_MS = 250;
+const PAUSE_MS = 250;
 /**
  * The client pings a node whose answers are this late, and abandons it after the same time again. Other nodes can
  * answer these reads.
@@ -43,20 +43,20 @@ export interface MemberChannelsOptions {
   readonly dialer: Dialer;
   readonly settings: ClientSettings;
   /** The first read is about to be sent, so the locations of the nodes are needed. */
-  readonly begun: () => void;
+  readonly onFirstRead: () => void;
   /** Takes a channel that gets no more reads. Those that are pending there may finish. */
   readonly retire: (channel: Channel) => void;
 }
 
-export interface MemberHandlers extends Omit<ChannelHandlers, "draining"> {
+export interface MemberHandlers extends Omit<ChannelHandlers, "onGoodbye"> {
   /** There may be a channel to send on. */
-  readonly opened: () => void;
+  readonly onOpened: () => void;
 }
 
 interface Member {
   node: ReadNode;
   /** Its place among equally good nodes. */
-  readonly draw: number;
+  readonly tieBreaker: number;
   channel: Channel | undefined;
   isOpening: boolean;
   /** Whether its connection broke, or the last attempt to connect failed. */
@@ -65,7 +65,7 @@ interface Member {
   /** The version that it must have by the answer to the latest probe. */
   dueVersion: number;
   /** The client sends nothing to the node until then. */
-  restsUntilMs: number;
+  pausedUntilMs: number;
   /** The client prefers other nodes until then. */
   distrustedUntilMs: number;
   distrustMs: number;
@@ -83,7 +83,7 @@ export class MemberChannels {
   #probed = { atMs: -Infinity, version: 0 };
   #pickedMs: number | undefined;
   #turn = 0;
-  #isWaited = false;
+  #isWakeScheduled = false;
   #isClosed = false;
 
   constructor(environment: Environment, options: MemberChannelsOptions, handlers: MemberHandlers) {
@@ -93,7 +93,7 @@ export class MemberChannels {
   }
 
   /**
-   * A channel that is ready. After `undefined`, the handler `opened` signals when to try again.
+   * A channel that is ready. After `undefined`, the handler `onOpened` signals when to try again.
    *
    * @param hasPoll Whether the frame has the poll of a live query. It goes to the first node in the client's order: a node that
    *   has not answered the poll before it sends the whole result at once, so polls that took turns would never rest.
@@ -102,9 +102,9 @@ export class MemberChannels {
     const nowMs = this.#environment.clock.monotonicMs();
     const isFirst = this.#pickedMs === undefined;
     this.#pickedMs = nowMs;
-    if (isFirst) this.#options.begun();
+    if (isFirst) this.#options.onFirstRead();
     const chosen = (this.#chosen ??= this.#choose(nowMs));
-    const awake = chosen.filter(({ restsUntilMs }) => restsUntilMs <= nowMs);
+    const awake = chosen.filter(({ pausedUntilMs }) => pausedUntilMs <= nowMs);
     for (const member of awake) if (member.channel === undefined) this.#open(member);
     const open = awake.filter(({ channel }) => channel?.isOpen === true);
     const fit = open.filter((member) => isFit(member, nowMs));
@@ -112,7 +112,7 @@ export class MemberChannels {
       ({ channel }) => !channel!.isBlocked,
     );
     this.#turn++;
-    if (ready.length === 0) this.#askAgainSoon();
+    if (ready.length === 0) this.#wakeSoon();
     return ready[hasPoll ? 0 : this.#turn % ready.length]?.channel;
   }
 
@@ -121,7 +121,7 @@ export class MemberChannels {
     const member = this.#members.get(describeHost(channel.address));
     if (member === undefined) return;
     const nowMs = this.#environment.clock.monotonicMs();
-    member.restsUntilMs = nowMs + REST_MS;
+    member.pausedUntilMs = nowMs + PAUSE_MS;
     if (nowMs < member.distrustedUntilMs) return; // the reads of one frame fail together
     const isAgain = nowMs < member.distrustedUntilMs + DISTRUST_MS_MAX && member.distrustMs > 0;
     member.distrustMs = isAgain
@@ -137,7 +137,7 @@ export class MemberChannels {
   }
 
   /** Takes note of the answer to a ping, which tells the node's round trip and version. */
-  pinged(channel: Channel): void {
+  handlePingResponse(channel: Channel): void {
     if (!this.has(channel)) return;
     const member = this.#members.get(describeHost(channel.address))!;
     member.isLagging = channel.version < member.dueVersion;
@@ -147,8 +147,8 @@ export class MemberChannels {
   /** @param newestVersion The newest version of which any node has told. */
   sweep(nowMs: number, newestVersion: number): void {
     for (const { channel } of this.#members.values()) {
-      const isOwing = channel !== undefined && channel.silentMs(nowMs) > 0;
-      if (isOwing) channel.sweep(nowMs, SILENT_MS, SILENT_MS);
+      const isResponseDue = channel !== undefined && channel.silentMs(nowMs) > 0;
+      if (isResponseDue) channel.sweep(nowMs, SILENT_MS, SILENT_MS);
       else channel?.sweep(nowMs);
     }
     const { atMs, version } = this.#probed;
@@ -157,14 +157,14 @@ export class MemberChannels {
     this.#chosen = undefined;
     for (const member of this.#members.values()) {
       member.dueVersion = version;
-      member.channel?.ask(nowMs);
+      member.channel?.ping(nowMs);
     }
   }
 
   /** Forgets nodes that have left the cluster, or whose cluster was replaced. @returns Their open channels. */
-  leaveOthers(): Channel[] {
+  dropRemoved(): Channel[] {
     const { topology } = this.#options;
-    const known = new Set(this.#known());
+    const known = new Set(this.#knownMembers());
     const isReplaced = ({ channel }: Member): boolean =>
       channel !== undefined && topology.isReplaced(channel, channel.address);
     const others = [...this.#members].filter(
@@ -182,7 +182,7 @@ export class MemberChannels {
 
   /** Rules 1 to 3. Nodes that are down or lag are chosen too, so that the client notices their return. */
   #choose(nowMs: number): Member[] {
-    const known = this.#known().toSorted((one, other) => one.draw - other.draw);
+    const known = this.#knownMembers().toSorted((one, other) => one.tieBreaker - other.tieBreaker);
     const chosen: Member[] = [];
     for (let rank = 0; rank <= ELSEWHERE; rank++) {
       const ranked = known.filter((member) => this.#rankOf(member) === rank);
@@ -208,9 +208,9 @@ export class MemberChannels {
     if (best !== ELSEWHERE) return ranked;
     const tripsMs = new Map<Member | string, number>();
     for (const member of ranked) {
-      const place = member.node.region ?? member;
+      const regionKey = member.node.region ?? member;
       const tripMs = member.channel?.roundTripMs ?? Infinity;
-      tripsMs.set(place, Math.min(tripMs, tripsMs.get(place) ?? Infinity));
+      tripsMs.set(regionKey, Math.min(tripMs, tripsMs.get(regionKey) ?? Infinity));
     }
     const limitMs = Math.min(...tripsMs.values()) + NEAR_MS;
     return ranked.filter((member) => {
@@ -230,18 +230,18 @@ export class MemberChannels {
    * The nodes that the cluster reported. The hosts of the URL may have been removed, so they are used only before the
    * first report, or if no node is reachable at its announced address.
    */
-  #known(): Member[] {
+  #knownMembers(): Member[] {
     const { readNodes, addresses } = this.#options.topology;
-    const told = readNodes.map((node) => Object.assign(this.#memberOf(node), { node }));
-    if (told.some(({ isDown }) => !isDown)) return told;
-    return [...new Set([...told, ...addresses.map((address) => this.#memberOf({ address }))])];
+    const reported = readNodes.map((node) => Object.assign(this.#memberOf(node), { node }));
+    if (reported.some(({ isDown }) => !isDown)) return reported;
+    return [...new Set([...reported, ...addresses.map((address) => this.#memberOf({ address }))])];
   }
 
   #memberOf(node: ReadNode): Member {
     const name = describeHost(node.address);
     let member = this.#members.get(name);
     if (member === undefined) {
-      member = { ...UNTRIED, node, draw: this.#environment.random.nextFloat() };
+      member = { ...UNTRIED, node, tieBreaker: this.#environment.random.nextFloat() };
       this.#members.set(name, member);
     }
     return member;
@@ -254,7 +254,7 @@ export class MemberChannels {
       .catch((error: unknown) => {
         if (!isKvsError(error)) throw error;
         this.#noteDown(member);
-        this.#handlers.opened(); // another node may be chosen now
+        this.#handlers.onOpened(); // another node may be chosen now
       })
       .finally(() => {
         member.isOpening = false;
@@ -270,13 +270,13 @@ export class MemberChannels {
       if (member.channel === left) this.#noteDown(member);
     };
     const channel = await dialer.dial(address, timeoutMs, {
-      answered: this.#handlers.answered,
-      drained: this.#handlers.drained,
-      draining: leave,
+      onResponses: this.#handlers.onResponses,
+      onWritable: this.#handlers.onWritable,
+      onGoodbye: leave,
       isBusy: this.#handlers.isBusy,
-      lost: (lost, cause) => {
+      onLost: (lost, cause) => {
         leave(lost);
-        this.#handlers.lost(lost, cause);
+        this.#handlers.onLost(lost, cause);
       },
     });
     if (!channel.isAlive) return;
@@ -294,34 +294,34 @@ export class MemberChannels {
       Object.assign(member, { channel, isDown: false, isLagging: false });
       this.#chosen = undefined;
     }
-    this.#handlers.opened();
+    this.#handlers.onOpened();
   }
 
   #noteDown(member: Member): void {
     member.channel = undefined;
     member.isDown = true;
-    member.restsUntilMs = this.#environment.clock.monotonicMs() + REST_MS;
+    member.pausedUntilMs = this.#environment.clock.monotonicMs() + PAUSE_MS;
     this.#chosen = undefined;
   }
 
-  /** Schedules a call of `opened`, since no other event may trigger one. */
-  #askAgainSoon(): void {
-    if (this.#isWaited || this.#isClosed) return;
-    this.#isWaited = true;
-    scheduleUpkeep(this.#environment.clock, REST_MS, () => {
-      this.#isWaited = false;
-      if (!this.#isClosed) this.#handlers.opened();
+  /** Schedules a call of `onOpened`, since no other event may trigger one. */
+  #wakeSoon(): void {
+    if (this.#isWakeScheduled || this.#isClosed) return;
+    this.#isWakeScheduled = true;
+    scheduleUpkeep(this.#environment.clock, PAUSE_MS, () => {
+      this.#isWakeScheduled = false;
+      if (!this.#isClosed) this.#handlers.onOpened();
     });
   }
 }
 
-const UNTRIED: Omit<Member, "node" | "draw"> = {
+const UNTRIED: Omit<Member, "node" | "tieBreaker"> = {
   channel: undefined,
   isOpening: false,
   isDown: false,
   isLagging: false,
   dueVersion: 0,
-  restsUntilMs: 0,
+  pausedUntilMs: 0,
   distrustedUntilMs: 0,
   distrustMs: 0,
 };
@@ -337,8 +337,8 @@ function isFit({ isDown, isLagging, distrustedUntilMs }: Member, nowMs: number):
 function oneOfEachRegion(members: readonly Member[]): Member[] {
   const firsts = new Map<Member | string, Member>();
   for (const member of members) {
-    const place = member.node.region ?? member;
-    if (!firsts.has(place)) firsts.set(place, member);
+    const regionKey = member.node.region ?? member;
+    if (!firsts.has(regionKey)) firsts.set(regionKey, member);
   }
   return [...firsts.values()].slice(0, USED_MAX);
 }

@@ -1,7 +1,7 @@
 import { type Environment, type KvsError, isKvsError } from "@kvs/env";
 import { type ClusterStatus } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
-import { type FailureExplainer, anotherLeads, noMember } from "./client-error.ts";
+import { type FailureExplainer, leaderChangedError, nodeRemovedError } from "./client-error.ts";
 import { type ClientLogin } from "./client-login.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientEvent, createNotifier } from "./client-event.ts";
@@ -18,11 +18,11 @@ const LEARN_MS = 60_000;
 
 export interface NodeHandlers extends PoolHandlers {
   /** Requests the cluster status over this channel. */
-  readonly askStatus: (channel: Channel) => Promise<ClusterStatus>;
+  readonly requestStatus: (channel: Channel) => Promise<ClusterStatus>;
   /** When the oldest pending request of a channel was sent. */
   readonly dueSinceMs: (channel: Channel) => number | undefined;
   /** The channel's pending requests must move to another node, except for steps of cursors. */
-  readonly left: (channel: Channel, cause: KvsError) => void;
+  readonly retryElsewhere: (channel: Channel, cause: KvsError) => void;
 }
 
 export interface NodeOptions {
@@ -68,8 +68,8 @@ export class NodeConnections {
     const watchDial = (address: HostAddress, distanceMs: number): (() => void) =>
       this.#scout.watchDial(address, distanceMs);
     this.pool = new ConnectionPool(environment, { ...shared, notify, watchDial }, handlers);
-    const reading: Pick<MemberChannelsOptions, "begun" | "retire"> = {
-      begun: () => clock.defer(() => this.#learnIfDue(clock.monotonicMs())),
+    const reading: Pick<MemberChannelsOptions, "onFirstRead" | "retire"> = {
+      onFirstRead: () => clock.defer(() => this.#learnIfDue(clock.monotonicMs())),
       retire: (channel) => this.pool.retire(channel),
     };
     this.members = new MemberChannels(environment, { ...shared, ...reading }, handlers);
@@ -80,8 +80,8 @@ export class NodeConnections {
       timeoutMs: settings.timeoutMs,
       dueSinceMs: handlers.dueSinceMs,
       learn: (status, address) => this.#learn(status, address),
-      deposed: (channel) => {
-        if (!this.members.has(channel)) handlers.left(channel, anotherLeads());
+      onDeposed: (channel) => {
+        if (!this.members.has(channel)) handlers.retryElsewhere(channel, leaderChangedError());
       },
     });
   }
@@ -93,7 +93,7 @@ export class NodeConnections {
 
   /** Whether the URL names only the nodes of a standby. */
   get isOnStandby(): boolean {
-    return this.#topology.isOfStandby;
+    return this.#topology.isOnStandby;
   }
 
   /** Sends a frame of requests. */
@@ -116,32 +116,32 @@ export class NodeConnections {
     if (channel === this.#learntFrom && nowMs - this.#learntMs < LEARN_MS) return;
     this.#learntFrom = channel;
     this.#learntMs = nowMs;
-    this.#ask(channel);
+    this.#refreshFrom(channel);
   }
 
   /** Refreshes the member list if a node reports a newer version of it. */
-  membersChanged(channel: Channel, version: number): void {
+  noteMembersVersion(channel: Channel, version: number): void {
     if (version <= this.#membersVersion) return;
     this.#membersVersion = version;
-    this.#ask(channel);
+    this.#refreshFrom(channel);
   }
 
   /** Updates the topology from a node's status, and switches to the leader. */
   learn(status: ClusterStatus, { address }: Channel): void {
     this.#learn(status, address);
-    if (!this.#topology.isRight(address)) this.pool.leaderMoved();
+    if (!this.#topology.mayBeLeader(address)) this.pool.followLeader();
   }
 
   #learn(status: ClusterStatus, address: HostAddress): void {
-    if (this.#topology.learn(status, address)) this.pool.leaderMoved();
-    for (const gone of this.members.leaveOthers()) {
+    if (this.#topology.learn(status, address)) this.pool.followLeader();
+    for (const gone of this.members.dropRemoved()) {
       this.pool.retire(gone); // its cursors may be read to their end
-      this.#handlers.left(gone, noMember());
+      this.#handlers.retryElsewhere(gone, nodeRemovedError());
     }
   }
 
-  #ask(channel: Channel): void {
-    this.#handlers.askStatus(channel).then(
+  #refreshFrom(channel: Channel): void {
+    this.#handlers.requestStatus(channel).then(
       (status) => this.#learn(status, channel.address),
       (error: unknown) => {
         if (!isKvsError(error)) throw error; // otherwise the node is unreachable, or refuses

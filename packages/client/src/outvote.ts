@@ -9,11 +9,11 @@ const ASKED_MAX = 4;
 
 /** For a connection that ends after its handshake. */
 const IGNORED: ChannelHandlers = {
-  answered: () => undefined,
-  drained: () => undefined,
-  draining: () => undefined,
+  onResponses: () => undefined,
+  onWritable: () => undefined,
+  onGoodbye: () => undefined,
   isBusy: () => false,
-  lost: () => undefined,
+  onLost: () => undefined,
 };
 
 /**

@@ -14,7 +14,7 @@
 import { type Environment, type KvsError, type Timer } from "@kvs/env";
 import { FRAME_TARGET_BYTES } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
-import { type PendingRequest, byCall } from "./pending-request.ts";
+import { type PendingRequest, byCallOrder } from "./pending-request.ts";
 import { type PendingRequests } from "./pending-requests.ts";
 import { type RequestFrame, RequestFrames } from "./request-frames.ts";
 import { type WriteSession } from "./write-session.ts";
@@ -24,7 +24,7 @@ const PAUSE_MS = 25;
 /** A slow request holds up the next group for this long at most. It may wait for a lock that one of them would free. */
 const GROUP_MS = 50;
 /** A request with less time left is not sent: its answer could be late, and the outcome of a write unknown. */
-const LAST_MS = 100;
+const TIME_LEFT_MIN_MS = 100;
 
 export interface PacerDependencies {
   readonly environment: Environment;
@@ -34,7 +34,7 @@ export interface PacerDependencies {
   /** Takes back requests whose channel accepts no more. */
   readonly sendElsewhere: (requests: readonly PendingRequest[]) => void;
   /** No request waits any more. */
-  readonly done: () => void;
+  readonly onDone: () => void;
 }
 
 export class Pacer {
@@ -46,11 +46,11 @@ export class Pacer {
   /** The first request that was refused since the last pause. Set while pausing. */
   #first: PendingRequest | undefined;
   /** Whether that request, and whether any, was refused for a rate. */
-  #isFirstForRate = false;
-  #hasRate = false;
+  #isFirstRateLimited = false;
+  #isRateLimited = false;
   #error: KvsError | undefined;
   /** Requests that were sent since the last pause, less those that were refused. */
-  #passed = 0;
+  #acceptedCount = 0;
   /** The group that was sent last, and the size of the next. */
   #group: readonly PendingRequest[] = [];
   #nextCount = 1;
@@ -68,29 +68,29 @@ export class Pacer {
   }
 
   /** Whether a new frame has to wait behind the requests that were refused. */
-  holds({ requests }: RequestFrame): boolean {
-    return this.#hasRate || requests.some(({ kind }) => kind.isWrite);
+  mustHold({ requests }: RequestFrame): boolean {
+    return this.#isRateLimited || requests.some(({ kind }) => kind.isWrite);
   }
 
   /** Takes a request that the server has refused. @param waitMs How long to pause, if it is the first. */
-  refused(request: PendingRequest, error: KvsError, waitMs: number): void {
+  addRefused(request: PendingRequest, error: KvsError, waitMs: number): void {
     const { random } = this.#deps.environment;
-    const isForRate = error.code === "RATE_LIMITED";
-    if (isForRate && this.#first !== undefined && !this.#isFirstForRate) {
+    const isRateLimited = error.code === "RATE_LIMITED";
+    if (isRateLimited && this.#first !== undefined && !this.#isFirstRateLimited) {
       this.hold([this.#first]);
       this.#first = undefined;
     }
-    this.#hasRate ||= isForRate;
+    this.#isRateLimited ||= isRateLimited;
     this.#error = error;
-    this.#passed--;
+    this.#acceptedCount--;
     request.channel = undefined;
     if (this.#first !== undefined) {
       this.hold([request]);
       return;
     }
     this.#first = request;
-    this.#isFirstForRate = isForRate;
-    this.#wake(Math.max(PAUSE_MS, waitMs) + random.nextFloat() * PAUSE_MS);
+    this.#isFirstRateLimited = isRateLimited;
+    this.#proceedAfter(Math.max(PAUSE_MS, waitMs) + random.nextFloat() * PAUSE_MS);
   }
 
   /** Takes requests that would overtake those that wait. If they run out of time, they fail as those were refused. */
@@ -103,7 +103,7 @@ export class Pacer {
   }
 
   /** Call it after each frame of answers. */
-  answered(): void {
+  handleResponses(): void {
     if (this.#first === undefined && this.#group.every(({ isSettled }) => isSettled))
       this.#proceed();
   }
@@ -114,11 +114,11 @@ export class Pacer {
     this.#first = undefined;
     this.#queue = [];
     this.#timer?.cancel();
-    this.#deps.done();
-    return requests.toSorted(byCall);
+    this.#deps.onDone();
+    return requests.toSorted(byCallOrder);
   }
 
-  #wake(delayMs: number): void {
+  #proceedAfter(delayMs: number): void {
     this.#timer?.cancel();
     this.#timer = this.#deps.environment.clock.schedule(delayMs, () => this.#proceed());
   }
@@ -126,7 +126,7 @@ export class Pacer {
   #proceed(): void {
     if (!this.#channel.isOpen) this.#deps.sendElsewhere(this.takeAll());
     else if (this.#isReady()) this.#sendGroup();
-    else this.#wake(PAUSE_MS);
+    else this.#proceedAfter(PAUSE_MS);
   }
 
   #isReady(): boolean {
@@ -141,20 +141,20 @@ export class Pacer {
 
   #sendGroup(): void {
     const first = this.#first;
-    if (!this.#isSorted) this.#queue.sort(byCall);
+    if (!this.#isSorted) this.#queue.sort(byCallOrder);
     this.#isSorted = true;
     let count = this.#nextCount;
     if (this.#group.every(({ isSettled }) => isSettled)) this.#nextCount *= 2;
     if (first !== undefined) {
       this.#queue.unshift(first);
-      if (!this.#isFirstForRate) this.#queue.sort(byCall);
+      if (!this.#isFirstRateLimited) this.#queue.sort(byCallOrder);
       this.#first = undefined;
-      count = Math.max(1, this.#passed);
-      this.#passed = 0;
+      count = Math.max(1, this.#acceptedCount);
+      this.#acceptedCount = 0;
       this.#nextCount = 1;
     }
     this.#send(count, this.#deps.environment.clock.monotonicMs());
-    if (this.#queue.length > 0) this.#wake(GROUP_MS);
+    if (this.#queue.length > 0) this.#proceedAfter(GROUP_MS);
     else this.takeAll();
   }
 
@@ -173,21 +173,21 @@ export class Pacer {
     let taken = 0;
     while (taken < this.#queue.length && group.length < count && !this.#channel.isBlocked) {
       const request = this.#queue[taken++]!;
-      if (request.isSettled || request.deadlineMs - nowMs < LAST_MS) continue; // the sweep rejects it
+      if (request.isSettled || request.deadlineMs - nowMs < TIME_LEFT_MIN_MS) continue; // the sweep rejects it
       if (request.sizeBytes >= FRAME_TARGET_BYTES) this.#flush(nowMs);
-      frames.addAgain(request, nowMs);
+      frames.addRetry(request, nowMs);
       group.push(request);
       if (frames.isLarge) this.#flush(nowMs);
     }
     this.#flush(nowMs);
     this.#queue.splice(0, taken);
     this.#group = group;
-    this.#passed += group.length;
+    this.#acceptedCount += group.length;
   }
 
   #flush(nowMs: number): void {
     const frames = this.#frames;
-    frames.cut();
-    while (frames.isWaiting(nowMs)) this.#deps.send(this.#channel, frames.take(nowMs), nowMs);
+    frames.finishFrame();
+    while (frames.hasQueued(nowMs)) this.#deps.send(this.#channel, frames.take(nowMs), nowMs);
   }
 }

@@ -4,7 +4,7 @@ import { type Channel } from "./channel.ts";
 import type { RequestFrames } from "./request-frames.ts";
 
 /** Decodes an answer that arrived over `channel`. */
-export type AnswerReader<T> = (reader: FrameReader, channel: Channel) => T;
+export type ResponseReader<T> = (reader: FrameReader, channel: Channel) => T;
 
 /**
  * A request from the call to its answer.
@@ -18,7 +18,7 @@ export class PendingRequest<T = unknown> {
   /** Unique within the client until the counter wraps at 2^32. */
   readonly id: number;
   deadlineMs: number;
-  readonly read: AnswerReader<T>;
+  readonly read: ResponseReader<T>;
   readonly resolve: (value: T) => void;
   readonly reject: (error: unknown) => void;
   /** The queue in which it waits to be sent or resent. */
@@ -49,7 +49,7 @@ export class PendingRequest<T = unknown> {
     readonly kind: RequestKind;
     readonly id: number;
     readonly deadlineMs: number;
-    readonly read: AnswerReader<T>;
+    readonly read: ResponseReader<T>;
     readonly resolve: (value: T) => void;
     readonly reject: (error: unknown) => void;
     readonly lane: RequestFrames;
@@ -73,6 +73,6 @@ export class PendingRequest<T = unknown> {
 }
 
 /** Sorts requests in the order of their calls. */
-export function byCall(left: PendingRequest, right: PendingRequest): number {
+export function byCallOrder(left: PendingRequest, right: PendingRequest): number {
   return left.id - right.id;
 }

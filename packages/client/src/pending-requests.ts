@@ -1,16 +1,16 @@
 import { FreshMap, assert } from "@kvs/env/internal";
 import { LIVE_WAIT_MS, RequestCode, isPoll } from "@kvs/protocol/internal";
-import { HELLO_ID, type Channel } from "./channel.ts";
+import { type Channel, HELLO_ID } from "./channel.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type PendingRequest } from "./pending-request.ts";
-import { overdue, tooMuchWaits } from "./request-error.ts";
+import { timeoutError, tooManyPendingError } from "./request-error.ts";
 
 export interface PendingOptions {
   readonly settings: ClientSettings;
   /** Whether the client's user waits for the answer, not only the client itself. */
   readonly isAwaited: (request: PendingRequest) => boolean;
   /** Called when the user starts or stops waiting for any request. */
-  readonly awaits: (isSo: boolean) => void;
+  readonly onAwaited: (isAwaited: boolean) => void;
 }
 
 /** The requests that wait for their answers. Each settles exactly once. */
@@ -35,7 +35,7 @@ export class PendingRequests {
   checkCapacity(): void {
     const { requestsMax, bytesMax } = this.#settings;
     if (this.#requests.size < requestsMax && this.#bytes < bytesMax) return;
-    throw tooMuchWaits(this.#requests.size, this.#bytes);
+    throw tooManyPendingError(this.#requests.size, this.#bytes);
   }
 
   /** Returns an id that no pending request has. */
@@ -58,7 +58,8 @@ export class PendingRequests {
   add(request: PendingRequest): void {
     this.#bytes += request.sizeBytes;
     this.#requests.set(request.id, request);
-    if (this.#options.isAwaited(request) && ++this.#awaitedCount === 1) this.#options.awaits(true);
+    if (this.#options.isAwaited(request) && ++this.#awaitedCount === 1)
+      this.#options.onAwaited(true);
   }
 
   get(id: number): PendingRequest | undefined {
@@ -104,7 +105,7 @@ export class PendingRequests {
     let nextMs = Infinity;
     for (const request of this.#requests.values()) {
       if (request.deadlineMs <= nowMs) {
-        this.reject(request, overdue(request, this.#settings.timeoutMs, connectError));
+        this.reject(request, timeoutError(request, this.#settings.timeoutMs, connectError));
       } else if (request.deadlineMs < nextMs) nextMs = request.deadlineMs;
     }
     return nextMs;
@@ -124,7 +125,8 @@ export class PendingRequests {
     request.frame = undefined;
     this.#bytes -= request.sizeBytes;
     this.#requests.delete(request.id);
-    if (this.#options.isAwaited(request) && --this.#awaitedCount === 0) this.#options.awaits(false);
+    if (this.#options.isAwaited(request) && --this.#awaitedCount === 0)
+      this.#options.onAwaited(false);
     if (this.#requests.size === 0) this.#whenIdle?.();
   }
 }

@@ -43,7 +43,7 @@ export class PinnedFrames {
   }
 
   /** Sends the requests buffered for this connection. @returns Whether there were any. */
-  cut(channel: Channel): boolean {
+  flushOn(channel: Channel): boolean {
     const writer = this.#writers.get(channel);
     if (writer === undefined || writer.count === 0) return false;
     this.#send(channel, writer);

@@ -9,7 +9,7 @@ import {
 } from "@kvs/protocol/internal";
 import { type ClientSettings } from "./client-options.ts";
 import type { Dispatcher } from "./dispatcher.ts";
-import { type AnswerReader } from "./pending-request.ts";
+import { type ResponseReader } from "./pending-request.ts";
 import { type RequestFrames } from "./request-frames.ts";
 import { type ChannelPath, type RequestPath } from "./request-path.ts";
 
@@ -80,7 +80,7 @@ class AnyNodePath implements RequestPath {
     return this.#lane.abort(error);
   }
 
-  submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T> {
+  submit<T>(kind: RequestKind, read: ResponseReader<T>, span?: Span): Promise<T> {
     return this.#dispatcher.submitIn(this.#lane, kind, read, span);
   }
 

@@ -12,8 +12,8 @@ import {
   requestKind,
 } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
-import { type AnswerReader } from "./pending-request.ts";
-import { type RequestPath, ask } from "./request-path.ts";
+import { type ResponseReader } from "./pending-request.ts";
+import { type RequestPath, sendRaw } from "./request-path.ts";
 
 const NEXT = requestKind(RequestCode.CURSOR_NEXT)!;
 const CLOSE = requestKind(RequestCode.CURSOR_CLOSE)!;
@@ -37,7 +37,7 @@ export interface ItemReader<I> {
 }
 
 /** The most bytes to prefetch when a server shuts down. Most results fit completely. */
-const AHEAD_BYTES_MAX: number = 64 << 20;
+const PREFETCH_BYTES_MAX: number = 64 << 20;
 
 /**
  * A long answer that the server sends step by step.
@@ -55,13 +55,13 @@ export class RemoteBatches<I> implements Batches<I> {
   /** 0 once the last step was read, or one failed: that closes the cursor, too. */
   #cursor = 0;
   /** Steps that were fetched and not yet returned. */
-  readonly #ahead: (readonly I[])[] = [];
-  /** The bytes fetched since `#ahead` was last empty. */
-  #aheadBytes = 0;
+  readonly #prefetched: (readonly I[])[] = [];
+  /** The bytes fetched since `#prefetched` was last empty. */
+  #prefetchedBytes = 0;
   #failure: { readonly error: unknown } | undefined;
   #reading: Promise<void> | undefined;
   #isClosed = false;
-  #ignoreDraining: () => void = nothing;
+  #unsubscribe: () => void = nothing;
 
   constructor(path: RequestPath, request: DataRequest, items: ItemReader<I>) {
     this.isRepeatable = path.isRepeatable;
@@ -72,29 +72,29 @@ export class RemoteBatches<I> implements Batches<I> {
 
   async next(itemsMax: number): Promise<Batch<I>> {
     if (this.#channel === undefined) await this.#open(itemsMax);
-    else if (this.#ahead.length === 0 && this.#cursor !== 0) await this.#read(itemsMax);
+    else if (this.#prefetched.length === 0 && this.#cursor !== 0) await this.#read(itemsMax);
     const { loginEnd } = this.#path.pinned;
     throwIfCanceled(loginEnd);
-    const items = this.#ahead.shift();
-    if (this.#ahead.length === 0) this.#aheadBytes = 0;
+    const items = this.#prefetched.shift();
+    if (this.#prefetched.length === 0) this.#prefetchedBytes = 0;
     if (items === undefined && this.#failure !== undefined) throw this.#failure.error;
-    const isMore = this.#ahead.length > 0 || this.#cursor !== 0 || this.#failure !== undefined;
+    const isMore = this.#prefetched.length > 0 || this.#cursor !== 0 || this.#failure !== undefined;
     return { items: items ?? [], isEnd: !isMore, loginEnd };
   }
 
   /** Requests leave at the end of the turn, so a caller that went on at once would hold this one back. */
   readAhead(itemsMax: number): Promise<void> | undefined {
-    if (this.#cursor === 0 || this.#ahead.length > 0) return undefined;
+    if (this.#cursor === 0 || this.#prefetched.length > 0) return undefined;
     void this.#read(itemsMax);
-    return this.#path.pinned.sent();
+    return this.#path.pinned.endOfTurn();
   }
 
   /** Does not wait for the server: if the request is lost, the cursor expires. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#ignoreDraining();
+    this.#unsubscribe();
     if (this.#cursor === 0) return;
-    const closed = this.#ask(CLOSE, (frame) => frame.nil(), nothing);
+    const closed = this.#sendOnCursor(CLOSE, (frame) => frame.nil(), nothing);
     this.#cursor = 0;
     closed.catch(nothing);
   }
@@ -108,18 +108,19 @@ export class RemoteBatches<I> implements Batches<I> {
       frame.uint(itemsMax);
       afterItemsMax?.write(frame, this.#request);
     };
-    const first = await ask(this.#path, kind, fields, this.#readStep, writeAll);
+    const first = await sendRaw(this.#path, kind, fields, this.#readStep, writeAll);
     this.#channel = first.channel;
     this.#cursor = first.cursor;
-    this.#ahead.push(first.items);
+    this.#prefetched.push(first.items);
     if (this.#isClosed) await this.close();
     else if (this.#cursor !== 0) {
-      this.#ignoreDraining = first.channel.onDraining(() => void this.#readRest(itemsMax));
+      this.#unsubscribe = first.channel.onDraining(() => void this.#readRest(itemsMax));
     }
   }
 
   async #readRest(itemsMax: number): Promise<void> {
-    while (this.#cursor !== 0 && this.#aheadBytes < AHEAD_BYTES_MAX) await this.#read(itemsMax);
+    while (this.#cursor !== 0 && this.#prefetchedBytes < PREFETCH_BYTES_MAX)
+      await this.#read(itemsMax);
   }
 
   /** Fetches one step. Concurrent callers share the request. */
@@ -132,9 +133,9 @@ export class RemoteBatches<I> implements Batches<I> {
 
   async #readNext(itemsMax: number): Promise<void> {
     try {
-      const step = await this.#ask(NEXT, (frame) => frame.uint(itemsMax), this.#readStep);
-      this.#ahead.push(step.items);
-      this.#aheadBytes += step.bytes;
+      const step = await this.#sendOnCursor(NEXT, (frame) => frame.uint(itemsMax), this.#readStep);
+      this.#prefetched.push(step.items);
+      this.#prefetchedBytes += step.bytes;
       if (this.#cursor !== 0) this.#cursor = step.cursor; // otherwise it was closed meanwhile
     } catch (error) {
       this.#cursor = 0;
@@ -151,10 +152,10 @@ export class RemoteBatches<I> implements Batches<I> {
   };
 
   /** A request about the cursor, whose second field `write` writes. */
-  #ask<R>(
+  #sendOnCursor<R>(
     kind: RequestKind,
     write: (frame: FrameWriter) => void,
-    read: AnswerReader<R>,
+    read: ResponseReader<R>,
   ): Promise<R> {
     const { pinned } = this.#path;
     const channel = this.#channel!;

@@ -22,7 +22,7 @@ import {
   takeFullBackup,
 } from "@kvs/protocol/internal";
 import { type Dispatcher } from "./dispatcher.ts";
-import { ask } from "./request-path.ts";
+import { sendRaw } from "./request-path.ts";
 import { RemoteExecutor } from "./remote-executor.ts";
 
 /** The default lifetime of a join token. */
@@ -152,12 +152,12 @@ export interface Cluster {
 }
 
 export class RemoteCluster implements Cluster {
-  readonly #path: Dispatcher;
+  readonly #dispatcher: Dispatcher;
   readonly #calls: Executor;
 
-  constructor(path: Dispatcher) {
-    this.#path = path;
-    this.#calls = new CallerStackExecutor(new RemoteExecutor(path));
+  constructor(dispatcher: Dispatcher) {
+    this.#dispatcher = dispatcher;
+    this.#calls = new CallerStackExecutor(new RemoteExecutor(dispatcher));
   }
 
   async getClusterStatus(): Promise<ClusterStatus> {
@@ -173,11 +173,11 @@ export class RemoteCluster implements Cluster {
     const { kind, answer } = REQUEST_FORMATS.clusterStatus;
     for (let left = LEADERS_MAX; ; left--) {
       // Only the leader knows which members are active. Each answer points the dispatcher to it.
-      const status = await ask(
-        this.#path,
+      const status = await sendRaw(
+        this.#dispatcher,
         kind,
         0,
-        (reader, channel) => this.#path.learn(answer.read(reader), channel),
+        (reader, channel) => this.#dispatcher.updateTopology(answer.read(reader), channel),
         () => undefined,
       );
       const isLeading = status.role === "leader" || status.leaderName === undefined;

@@ -23,14 +23,14 @@ import { type Dispatcher } from "./dispatcher.ts";
 import { type BegunTransaction, RemoteTransaction } from "./remote-transaction.ts";
 import {
   type RequestPath,
-  ask,
-  copyOf,
-  pathAs,
-  pathAt,
-  pathFenced,
-  pathWithin,
+  copyPath,
+  pathAtVersion,
+  pathWithClaims,
+  pathWithLease,
+  pathWithSpan,
+  sendRaw,
 } from "./request-path.ts";
-import { send } from "./send-request.ts";
+import { sendRequest } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
 const BEGIN_AHEAD = { ...requestKind(RequestCode.BEGIN_AHEAD)!, name: BEGIN.name };
@@ -50,24 +50,24 @@ export class RemoteExecutor implements DatabaseExecutor {
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;
-    const plain = isRead ? this.dispatcher.readsAs(consistency) : this.dispatcher;
-    const fenced = lease === undefined ? plain : pathFenced(plain, lease);
-    const ruled = claims === undefined ? fenced : pathAs(fenced, claims);
-    const path = shutdown === undefined ? ruled : this.#pathUntil(ruled, shutdown);
-    if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
+    const plain = isRead ? this.dispatcher.readPath(consistency) : this.dispatcher;
+    const fenced = lease === undefined ? plain : pathWithLease(plain, lease);
+    const ruled = claims === undefined ? fenced : pathWithClaims(fenced, claims);
+    const path = shutdown === undefined ? ruled : this.#pathWithShutdown(ruled, shutdown);
+    if (at !== undefined) return sendRequest(pathWithSpan(pathAtVersion(path, at), span), request);
     if (isLive(request)) return this.#poll(path, request) as Promise<AnswerTo<R>>;
     if (request.type === "verify")
-      return send<R>(path, {
+      return sendRequest<R>(path, {
         ...request,
         waitMs: Math.min(request.waitMs, this.dispatcher.pollMs),
       });
-    return send(pathWithin(path, span), request);
+    return sendRequest(pathWithSpan(path, span), request);
   }
 
-  #pathUntil(path: RequestPath, shutdown: CancelSignal): RequestPath {
+  #pathWithShutdown(path: RequestPath, shutdown: CancelSignal): RequestPath {
     const dispatcher = this.dispatcher;
     return {
-      ...copyOf(path),
+      ...copyPath(path),
       submit: (...given) => dispatcher.expireOnShutdown(path.submit(...given), shutdown),
     };
   }
@@ -77,12 +77,14 @@ export class RemoteExecutor implements DatabaseExecutor {
     const { dispatcher } = this;
     const waitMs = Math.min(request.waitMs, dispatcher.pollMs);
     try {
-      return await send(path, { ...request, waitMs });
+      return await sendRequest(path, { ...request, waitMs });
     } catch (error) {
       if (!isKvsError(error)) throw error;
       // `TXN_CLOSED` is about the node's store, not about this handle.
-      const isAway = error.retryable || ["DEADLINE_EXCEEDED", "TXN_CLOSED"].includes(error.code);
-      if (!isAway || polledQueries(request).some(({ since }) => since === undefined)) throw error;
+      const isUnavailable =
+        error.retryable || ["DEADLINE_EXCEEDED", "TXN_CLOSED"].includes(error.code);
+      if (!isUnavailable || polledQueries(request).some(({ since }) => since === undefined))
+        throw error;
       await dispatcher.backOff();
       return request.type === "live" ? { ...request.since, isWhole: false, steps: [] } : [];
     }
@@ -90,14 +92,14 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   /** Begins a transaction on any available connection. */
   async begin({ claims, ...options }: BeginOptions): Promise<TransactionExecutor> {
-    const path = claims === undefined ? this.dispatcher : pathAs(this.dispatcher, claims);
+    const path = claims === undefined ? this.dispatcher : pathWithClaims(this.dispatcher, claims);
     const [dispatcher, document] = [this.dispatcher, transactionOptionsDocument(options)];
     const begin = (): Promise<BegunTransaction> =>
-      ask(path, BEGIN, 1, readBegun, (frame) => frame.document(document));
-    const channel = options.isAhead === true ? dispatcher.readyChannel() : undefined;
+      sendRaw(path, BEGIN, 1, readBegun, (frame) => frame.document(document));
+    const channel = options.isAhead === true ? dispatcher.beginAheadChannel() : undefined;
     if (channel?.transactionPrefix === undefined)
       return new RemoteTransaction(dispatcher, await begin());
-    const serial = ++channel.lastSerial;
+    const serial = ++channel.lastBeginSerial;
     const id = `${channel.transactionPrefix}${serial}`;
     const encodedClaims = claims && encodeDocument(claims);
     const frame = dispatcher.beginOn(channel, BEGIN_AHEAD, 3);

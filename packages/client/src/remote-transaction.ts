@@ -13,12 +13,18 @@ import {
   requestKind,
 } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
-import { transactionEnded, transactionLost } from "./client-error.ts";
+import { transactionEndedError, transactionLostError } from "./client-error.ts";
 import { type Dispatcher } from "./dispatcher.ts";
-import { type AnswerReader } from "./pending-request.ts";
+import { type ResponseReader } from "./pending-request.ts";
 import { ONCE_FIELDS } from "./request-frames.ts";
-import { type ChannelPath, type RequestPath, ask, copyOf, pathWithin } from "./request-path.ts";
-import { send } from "./send-request.ts";
+import {
+  type ChannelPath,
+  type RequestPath,
+  copyPath,
+  pathWithSpan,
+  sendRaw,
+} from "./request-path.ts";
+import { sendRequest } from "./send-request.ts";
 import { UnconfirmedBegin } from "./unconfirmed-begin.ts";
 
 const WITHIN = requestKind(RequestCode.WITHIN)!;
@@ -38,10 +44,10 @@ const AT_COMMITS_MAX = 1024;
  * After these errors it is useless to ask for a commit's outcome: the deadline has passed, or the cluster has forgotten
  * it.
  */
-const IS_FINAL: ReadonlySet<string> = new Set(["DEADLINE_EXCEEDED", "SESSION_EXPIRED"]);
+const FINAL_CODES: ReadonlySet<string> = new Set(["DEADLINE_EXCEEDED", "SESSION_EXPIRED"]);
 
 /** After these errors the client cannot know what the transaction has written. */
-const LEAVES_DOUBT: ReadonlySet<string> = new Set([
+const IN_DOUBT_CODES: ReadonlySet<string> = new Set([
   "CONNECTION_LOST",
   "DEADLINE_EXCEEDED",
   "PROTOCOL_MALFORMED",
@@ -77,13 +83,13 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   #channel: Channel;
   readonly #dispatcher: Dispatcher;
   /** Why the transaction accepts no more requests. */
-  #ended: string | undefined;
+  #endReason: string | undefined;
   /** The id under which it was prepared. */
   #preparedAs: string | undefined;
   #unconfirmed: UnconfirmedBegin | undefined;
   #written: WrittenRequest | undefined;
   /** Why it could not begin. */
-  #failure: unknown;
+  #beginError: unknown;
 
   constructor(dispatcher: Dispatcher, begun: BegunTransaction) {
     this.id = begun.id;
@@ -95,23 +101,23 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
 
   /** Lets it take requests while its BEGIN_AHEAD is unanswered. */
   awaitBegin(begun: Promise<unknown>, begin: () => Promise<BegunTransaction>): void {
-    const lose = (): Promise<never> => Promise.reject(transactionLost(this.id, undefined));
+    const lose = (): Promise<never> => Promise.reject(transactionLostError(this.id, undefined));
     this.#unconfirmed = new UnconfirmedBegin({
-      begun: this.#dispatcher.losesBegin() ? begun.then(lose) : begun,
-      abandon: () => this.#letGo(),
+      begun: this.#dispatcher.dropsBeginResponse() ? begun.then(lose) : begun,
+      abandon: () => this.#sendRollback(),
       beginAgain: async () => {
         ({ id: this.id, number: this.#number, channel: this.#channel } = await begin());
       },
       settle: (failure) => {
         this.#unconfirmed = undefined;
-        this.#failure = failure;
+        this.#beginError = failure;
         if (failure !== undefined) this.#end("could not begin");
       },
     });
   }
 
   get isOpen(): boolean {
-    return this.#ended === undefined;
+    return this.#endReason === undefined;
   }
 
   /** The client cannot know whether other transactions wait for its locks. */
@@ -137,17 +143,20 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     { span, afterWrites }: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (request.type === "commit") return this.#commit(span, afterWrites) as Promise<AnswerTo<R>>;
-    const path = pathWithin(afterWrites === undefined ? this : this.#pathAfter(afterWrites), span);
+    const path = pathWithSpan(
+      afterWrites === undefined ? this : this.#pathAfter(afterWrites),
+      span,
+    );
     if (request.type === "prepare") return this.#prepare(path, request) as Promise<AnswerTo<R>>;
     if (request.type === "rollback") return this.#rollBack(path, request) as Promise<AnswerTo<R>>;
-    const answer = send(path, request);
+    const response = sendRequest(path, request);
     if (afterWrites !== undefined) {
       const channel = this.#channel;
-      const answered = (): number => channel.atCommitCount--;
+      const release = (): number => channel.atCommitCount--;
       channel.atCommitCount++;
-      Promise.resolve(answer).then(answered, answered);
+      Promise.resolve(response).then(release, release);
     }
-    return answer;
+    return response;
   }
 
   /** @param afterWrites Of a write of `atCommit`. The first is admitted for all, or a client with a low limit could never commit. */
@@ -175,23 +184,23 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   }
 
   #pathAfter(writes: number): RequestPath {
-    return { ...copyOf(this), begin: (kind, fields) => this.begin(kind, fields, writes) };
+    return { ...copyPath(this), begin: (kind, fields) => this.begin(kind, fields, writes) };
   }
 
   abort(error: unknown): boolean {
     this.#dispatcher.abortOn(this.#channel);
-    return isKvsError(error, "CODEC_TOO_LARGE") && this.#dispatcher.cutOn(this.#channel);
+    return isKvsError(error, "CODEC_TOO_LARGE") && this.#dispatcher.flushOn(this.#channel);
   }
 
-  submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T> {
+  submit<T>(kind: RequestKind, read: ResponseReader<T>, span?: Span): Promise<T> {
     const outer = isData(kind) ? WITHIN : kind;
     const submit = (): Promise<T> => this.#submit(outer, read, span);
-    const answer =
+    const response =
       this.#unconfirmed === undefined
         ? submit()
         : this.#submitEarly(this.#unconfirmed, kind, submit);
-    answer.catch((error: unknown) => this.#failed(outer, error));
-    return answer;
+    response.catch((error: unknown) => this.#abortIfInDoubt(outer, error));
+    return response;
   }
 
   /** Keeps the bytes of the request, since its caller may change its objects before it is sent again. */
@@ -205,7 +214,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     unconfirmed.hasCallers ||= afterWrites === undefined;
     if (unconfirmed.hasFailed) this.#dispatcher.abortOn(this.#channel);
     return unconfirmed.add(unconfirmed.hasFailed ? undefined : submit(), async () => {
-      if (bytes.length >= FRAME_TARGET_BYTES) this.#dispatcher.cutOn(this.#channel);
+      if (bytes.length >= FRAME_TARGET_BYTES) this.#dispatcher.flushOn(this.#channel);
       try {
         this.#writeHead(kind, fields, afterWrites).copyFields(bytes);
       } catch (error) {
@@ -225,10 +234,10 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
       // A prepare outlives its connection, so it must not be sent twice.
       this.#end("is being prepared");
       await this.#unconfirmed.settled;
-      if (this.#failure === undefined) this.#ended = undefined;
+      if (this.#beginError === undefined) this.#endReason = undefined;
       this.#admitEnd();
     }
-    const prepared = send(path, request);
+    const prepared = sendRequest(path, request);
     this.#end("is being prepared");
     try {
       await prepared;
@@ -245,7 +254,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     request: DataRequest & { readonly type: "rollback" },
   ): Promise<undefined> {
     if (!this.isOpen) return;
-    const ended = send(path, request);
+    const ended = sendRequest(path, request);
     this.#end("has ended");
     // If the request is lost, the server rolls the idle transaction back.
     await Promise.resolve(ended).catch(() => undefined);
@@ -261,7 +270,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
 
   /** Refuses further requests. @param how Ends the sentence "transaction t-1 …". */
   #end(how: string): void {
-    this.#ended = how;
+    this.#endReason = how;
   }
 
   /** Sends the commit and refuses further requests. */
@@ -283,10 +292,10 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     const { session, hasSessions } = this.#dispatcher;
     if (hasSessions && session.isOpen && !unconfirmed.hasFailed && !unconfirmed.hasCallers) {
       const committed = commit();
-      if (!(await unconfirmed.hasStopped(committed))) return committed;
+      if (!(await unconfirmed.hasStoppedCommit(committed))) return committed;
     }
     await unconfirmed.settled;
-    if (this.#failure !== undefined) throw this.#failure;
+    if (this.#beginError !== undefined) throw this.#beginError;
     return commit();
   }
 
@@ -305,29 +314,29 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     const commit = { sequence: 0, isSettled: false };
     const { id } = session;
     if (id === 0) {
-      this.#letGo();
-      throw transactionLost(this.id, undefined);
+      this.#sendRollback();
+      throw transactionLostError(this.id, undefined);
     }
     const frame = dispatcher.beginAdmittedOn(this.#channel, ONCE, ONCE_FIELDS + fields.length);
-    session.writeNext(frame, COMMIT.code);
+    session.writeNumber(frame, COMMIT.code);
     for (const field of fields) frame.uint(field);
-    session.note(commit);
+    session.track(commit);
     try {
       return await this.#submit(COMMIT, NUMBER.read, span);
     } catch (error) {
-      return await this.#askOutcome(id, commit.sequence, this.#requireDoubt(error));
+      return await this.#askOutcome(id, commit.sequence, this.#throwUnlessInDoubt(error));
     } finally {
       commit.isSettled = true;
     }
   }
 
   /** Returns the error of a numbered commit if it is worth asking for the outcome, and otherwise throws. */
-  #requireDoubt(error: unknown): KvsError {
+  #throwUnlessInDoubt(error: unknown): KvsError {
     if (isKvsError(error, "SESSION_EXPIRED") && error.outcome === "none") {
       // Other writes are sent again in a new session. A commit cannot be, so its transaction has to run again.
-      throw transactionLost(this.id, error, `the session of transaction ${this.id} has ended`);
+      throw transactionLostError(this.id, error, `the session of transaction ${this.id} has ended`);
     }
-    const isOpen = isKvsError(error) && error.outcome === "unknown" && !IS_FINAL.has(error.code);
+    const isOpen = isKvsError(error) && error.outcome === "unknown" && !FINAL_CODES.has(error.code);
     if (!isOpen) throw error;
     return error;
   }
@@ -336,14 +345,14 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   async #askOutcome(session: number, sequence: number, cause: KvsError): Promise<number> {
     let version: number;
     try {
-      version = await ask(this.#dispatcher, OUTCOME, 2, NUMBER.read, (frame) => {
+      version = await sendRaw(this.#dispatcher, OUTCOME, 2, NUMBER.read, (frame) => {
         frame.uint(session);
         frame.uint(sequence);
       });
     } catch {
       throw cause;
     }
-    if (version === 0) throw transactionLost(this.id, cause);
+    if (version === 0) throw transactionLostError(this.id, cause);
     return version;
   }
 
@@ -358,29 +367,30 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
       this.#dispatcher.checkCapacity();
     } catch (error) {
       this.#end("has ended");
-      this.#letGo();
+      this.#sendRollback();
       throw error;
     }
   }
 
   #requireOpen(): void {
-    if (this.#failure !== undefined) throw this.#failure;
-    if (this.#ended !== undefined) throw transactionEnded(this.id, this.#ended, this.#preparedAs);
+    if (this.#beginError !== undefined) throw this.#beginError;
+    if (this.#endReason !== undefined)
+      throw transactionEndedError(this.id, this.#endReason, this.#preparedAs);
   }
 
-  #submit<T>(kind: RequestKind, read: AnswerReader<T>, span: Span | undefined): Promise<T> {
+  #submit<T>(kind: RequestKind, read: ResponseReader<T>, span: Span | undefined): Promise<T> {
     if (span !== undefined) this.#dispatcher.traceOn(this.#channel, span);
     return this.#dispatcher.submitOn(this.#channel, kind, read, this.id);
   }
 
-  #failed(kind: RequestKind, error: unknown): void {
-    if (!isKvsError(error) || !LEAVES_DOUBT.has(error.code) || !this.isOpen) return;
+  #abortIfInDoubt(kind: RequestKind, error: unknown): void {
+    if (!isKvsError(error) || !IN_DOUBT_CODES.has(error.code) || !this.isOpen) return;
     this.#end(`was aborted, because the request "${kind.name}" got no response`);
-    this.#letGo();
+    this.#sendRollback();
   }
 
   /** Sends a rollback without waiting for its answer. */
-  #letGo(): void {
+  #sendRollback(): void {
     if (!this.#channel.isAlive) return;
     try {
       this.#dispatcher.beginOn(this.#channel, ROLLBACK, 1).uint(this.#number);

@@ -1,10 +1,10 @@
 import { type KvsError, isKvsError } from "@kvs/env";
 import { protocolError, requestKind } from "@kvs/protocol/internal";
-import { connectionLost, cursorLost, transactionLost } from "./client-error.ts";
+import { connectionLostError, cursorLostError, transactionLostError } from "./client-error.ts";
 import { type PendingRequest } from "./pending-request.ts";
 
 /** The error of a request that missed its deadline. One that still waited for a rate or for room fails as the server refused. */
-export function overdue(
+export function timeoutError(
   request: PendingRequest,
   timeoutMs: number,
   connectError: unknown,
@@ -16,7 +16,7 @@ export function overdue(
   const outcome = isSent && kind.isWrite ? "unknown" : "none";
   const cause = lastError ?? connectError;
   const why = channel === undefined && cause instanceof Error ? ` (${cause.message})` : "";
-  const known = describe(request, outcome);
+  const known = describeOutcome(request, outcome);
   const message = `the request "${kind.name}" timed out after ${timeoutMs} ms; ${known}${why}`;
   const details = { request: kind.name, timeoutMs };
   return protocolError("DEADLINE_EXCEEDED", message, { outcome, details, cause });
@@ -27,13 +27,13 @@ export function overdue(
  *
  * @param outcome Applies to writes.
  */
-export function lossOf(
+export function lostRequestError(
   { kind, transaction }: PendingRequest,
   cause: KvsError,
   outcome: "none" | "unknown",
 ): KvsError {
-  if (kind.isBound && !kind.isWrite) return lostBefore(transaction, cause);
-  return connectionLost(kind.name, outcome, cause);
+  if (kind.isBound && !kind.isWrite) return lostBoundRequestError(transaction, cause);
+  return connectionLostError(kind.name, outcome, cause);
 }
 
 /** How a server refuses a request that it does not know: alone, or inside another request. */
@@ -44,7 +44,7 @@ const UNKNOWN_REQUEST =
  * Returns a server's error as the caller gets it. A server knows only the number of a request that is
  * newer than itself, and takes it for a malformed field if another request wraps it.
  */
-export function explained(error: KvsError): KvsError {
+export function explainUnknownRequest(error: KvsError): KvsError {
   const found = UNKNOWN_REQUEST.exec(error.message);
   const kind = found === null ? undefined : requestKind(Number(found[1]));
   if (kind === undefined) return error;
@@ -53,26 +53,31 @@ export function explained(error: KvsError): KvsError {
 }
 
 /** The error of a request whose answer cannot be decoded. */
-export function unreadable({ kind }: PendingRequest, cause: unknown): KvsError {
+export function malformedResponseError({ kind }: PendingRequest, cause: unknown): KvsError {
   const outcome = kind.isWrite ? "applied" : "none";
   const message = `the response to the request "${kind.name}" cannot be decoded`;
   return protocolError("PROTOCOL_MALFORMED", message, { outcome, cause });
 }
 
 /** The error of a cursor or transaction that was lost with its connection. */
-export function lostBefore(transaction: string | undefined, cause: KvsError | undefined): KvsError {
-  return transaction === undefined ? cursorLost(cause) : transactionLost(transaction, cause);
+export function lostBoundRequestError(
+  transaction: string | undefined,
+  cause: KvsError | undefined,
+): KvsError {
+  return transaction === undefined
+    ? cursorLostError(cause)
+    : transactionLostError(transaction, cause);
 }
 
 /** The error of a request beyond `requestsMax` or `bytesMax`. */
-export function tooMuchWaits(requests: number, bytes: number): Error {
+export function tooManyPendingError(requests: number, bytes: number): Error {
   const message =
     `too many pending requests (${requests} requests, ${bytes} bytes); ` +
     "await some of them before you send more";
   return protocolError("OVERLOADED", message, { details: { requests, bytes } });
 }
 
-function describe({ transaction }: PendingRequest, outcome: "none" | "unknown"): string {
+function describeOutcome({ transaction }: PendingRequest, outcome: "none" | "unknown"): string {
   if (outcome === "unknown")
     return "it may or may not have taken effect, so check the data before you retry";
   if (transaction === undefined) return "it had no effect and can be retried";

@@ -5,7 +5,7 @@ import {
   RequestCode,
   type RequestKind,
 } from "@kvs/protocol/internal";
-import { type PendingRequest, byCall } from "./pending-request.ts";
+import { type PendingRequest, byCallOrder } from "./pending-request.ts";
 import { type WriteSession } from "./write-session.ts";
 
 /** A frame that waited longer than this for a connection gets new deadlines. */
@@ -17,7 +17,7 @@ export const ONCE_FIELDS = 5;
 export interface RequestFrame {
   readonly bytes: Uint8Array;
   readonly requests: readonly PendingRequest[];
-  readonly madeMs: number;
+  readonly startedMs: number;
   /** The session that its writes were numbered for; `undefined` if it has none with a number. */
   readonly session: number | undefined;
 }
@@ -33,39 +33,39 @@ export class RequestFrames {
   readonly #session: WriteSession;
   #isNumbered = false;
   /** Requests of the frame being filled, and when the first of them came. */
-  #written: PendingRequest[] = [];
-  #writtenMs = 0;
+  #filling: PendingRequest[] = [];
+  #startedMs = 0;
   /** The session of its numbered writes; 0 if they belong to different sessions. */
-  #writtenSession: number | undefined;
-  #waiting: RequestFrame[] = [];
+  #fillingSession: number | undefined;
+  #queue: RequestFrame[] = [];
 
   constructor(session: WriteSession) {
     this.#session = session;
   }
 
   /** Whether a frame waits for a connection; drops frames whose requests are all settled or overdue. */
-  isWaiting(nowMs: number): boolean {
-    const waiting = this.#waiting;
-    while (waiting.length > 0) {
-      if (waiting[0]!.requests.some((request) => isDue(request, nowMs))) break;
-      waiting.shift();
+  hasQueued(nowMs: number): boolean {
+    const queued = this.#queue;
+    while (queued.length > 0) {
+      if (queued[0]!.requests.some((request) => needsSending(request, nowMs))) break;
+      queued.shift();
     }
-    return waiting.length > 0;
+    return queued.length > 0;
   }
 
   /** Whether the next frame has writes with numbers. */
   get needsSession(): boolean {
-    return this.#waiting[0]?.session !== undefined;
+    return this.#queue[0]?.session !== undefined;
   }
 
   /** Whether the frame being filled holds requests. */
   get isFilling(): boolean {
-    return this.#written.length > 0;
+    return this.#filling.length > 0;
   }
 
   /** The requests in the frame being filled. */
   get count(): number {
-    return this.#written.length;
+    return this.#filling.length;
   }
 
   /** Whether the frame being filled is worth sending before the turn ends. */
@@ -74,8 +74,8 @@ export class RequestFrames {
   }
 
   /** When the first request of the frame being filled came. */
-  get writtenMs(): number {
-    return this.#writtenMs;
+  get startedMs(): number {
+    return this.#startedMs;
   }
 
   /** Begins a request; its fields follow, then `end` and `add`, or `abort`. */
@@ -84,11 +84,11 @@ export class RequestFrames {
     fields: number,
     { id, timeoutMs, isNumbered }: { id: number; timeoutMs: number; isNumbered: boolean },
   ): FrameWriter {
-    if (this.#writer.isFull) this.cut();
+    if (this.#writer.isFull) this.finishFrame();
     this.#isNumbered = isNumbered;
     if (isNumbered) {
       this.#writer.beginRequest(fields + ONCE_FIELDS, id, RequestCode.ONCE, timeoutMs);
-      this.#session.writeNext(this.#writer, kind.code);
+      this.#session.writeNumber(this.#writer, kind.code);
     } else {
       this.#writer.beginRequest(fields, id, kind.code, timeoutMs);
     }
@@ -99,7 +99,7 @@ export class RequestFrames {
   abort(error?: unknown): boolean {
     this.#writer.abort();
     if (!isKvsError(error, "CODEC_TOO_LARGE") || !this.isFilling) return false;
-    this.cut();
+    this.finishFrame();
     return true;
   }
 
@@ -110,26 +110,26 @@ export class RequestFrames {
 
   /** Registers the request that was just written. */
   add(request: PendingRequest, nowMs: number): void {
-    if (this.#isNumbered) this.#session.note(request);
+    if (this.#isNumbered) this.#session.track(request);
     this.#place(request, nowMs);
   }
 
   #place(request: PendingRequest, nowMs: number): void {
-    if (this.#written.length === 0) this.#writtenMs = nowMs;
+    if (this.#filling.length === 0) this.#startedMs = nowMs;
     request.frame = undefined;
     request.from = this.#writer.messageFrom;
     request.to = this.#writer.sizeBytes;
-    this.#written.push(request);
+    this.#filling.push(request);
     if (!request.isNumbered) return;
     const { id } = this.#session;
-    this.#writtenSession = (this.#writtenSession ?? id) === id ? id : 0;
+    this.#fillingSession = (this.#fillingSession ?? id) === id ? id : 0;
   }
 
   /** Writes a request once more. */
-  addAgain(request: PendingRequest, nowMs: number): void {
+  addRetry(request: PendingRequest, nowMs: number): void {
     const { frame, from, to } = request;
     assert(frame !== undefined, "only what was in a frame is written again");
-    if (this.#writer.isFull) this.cut();
+    if (this.#writer.isFull) this.finishFrame();
     const leftMs = Math.ceil(request.deadlineMs - nowMs);
     this.#writer.copyRequest(frame, from, to, leftMs);
     renumber(this.#writer, request, this.#session);
@@ -137,43 +137,43 @@ export class RequestFrames {
   }
 
   /** Writes requests once more, and sorts them among those that wait, in the order of the calls. */
-  insert(requests: readonly PendingRequest[], nowMs: number): void {
-    this.cut();
-    const waiting = this.#waiting.splice(0).flatMap((frame) => frame.requests);
-    for (const request of [...requests, ...waiting].toSorted(byCall)) {
-      if (!isDue(request, nowMs)) continue;
-      if (this.isLarge || request.sizeBytes >= FRAME_TARGET_BYTES) this.cut();
-      this.addAgain(request, nowMs);
+  insertInOrder(requests: readonly PendingRequest[], nowMs: number): void {
+    this.finishFrame();
+    const queued = this.#queue.splice(0).flatMap((frame) => frame.requests);
+    for (const request of [...requests, ...queued].toSorted(byCallOrder)) {
+      if (!needsSending(request, nowMs)) continue;
+      if (this.isLarge || request.sizeBytes >= FRAME_TARGET_BYTES) this.finishFrame();
+      this.addRetry(request, nowMs);
     }
-    this.cut();
+    this.finishFrame();
   }
 
   /** Ends the current frame and queues it. */
-  cut(): void {
-    if (this.#written.length === 0) return;
+  finishFrame(): void {
+    if (this.#filling.length === 0) return;
     const bytes = this.#writer.take();
-    const requests = this.#written;
-    this.#written = [];
+    const requests = this.#filling;
+    this.#filling = [];
     for (const request of requests) request.frame = bytes;
-    this.#waiting.push({
+    this.#queue.push({
       bytes,
       requests,
-      madeMs: this.#writtenMs,
-      session: this.#writtenSession,
+      startedMs: this.#startedMs,
+      session: this.#fillingSession,
     });
-    this.#writtenSession = undefined;
+    this.#fillingSession = undefined;
   }
 
-  /** Whether the oldest frame has the poll of a live query. Call `isWaiting` first. */
+  /** Whether the oldest frame has the poll of a live query. Call `hasQueued` first. */
   get hasPoll(): boolean {
-    return this.#waiting[0]!.requests.some(
+    return this.#queue[0]!.requests.some(
       ({ kind }) => kind.code === RequestCode.LIVE || kind.code === RequestCode.LIVE_ALL,
     );
   }
 
-  /** Dequeues the oldest frame. Call `isWaiting` first, with the same `nowMs`. */
+  /** Dequeues the oldest frame. Call `hasQueued` first, with the same `nowMs`. */
   take(nowMs: number): RequestFrame {
-    const frame = this.#waiting.shift();
+    const frame = this.#queue.shift();
     assert(frame !== undefined, "a frame is taken that waits");
     return refresh(frame, nowMs, this.#session);
   }
@@ -182,10 +182,10 @@ export class RequestFrames {
 /** The frame without settled or overdue requests, and with updated timeouts. */
 function refresh(frame: RequestFrame, nowMs: number, session: WriteSession): RequestFrame {
   const isOfSession = frame.session === undefined || frame.session === session.id;
-  const isFresh = isOfSession && nowMs - frame.madeMs < STALE_MS;
+  const isFresh = isOfSession && nowMs - frame.startedMs < STALE_MS;
   if (isFresh && frame.requests.every((request) => !request.isSettled)) return frame;
   const writer = new FrameWriter();
-  const requests = frame.requests.filter((request) => isDue(request, nowMs));
+  const requests = frame.requests.filter((request) => needsSending(request, nowMs));
   for (const request of requests) {
     const leftMs = Math.ceil(request.deadlineMs - nowMs);
     writer.copyRequest(frame.bytes, request.from, request.to, leftMs);
@@ -195,11 +195,11 @@ function refresh(frame: RequestFrame, nowMs: number, session: WriteSession): Req
   }
   const bytes = writer.take();
   for (const request of requests) request.frame = bytes;
-  return { bytes, requests, madeMs: nowMs, session: frame.session && session.id };
+  return { bytes, requests, startedMs: nowMs, session: frame.session && session.id };
 }
 
 /** Whether a request must still be sent. The sweep timer rejects overdue ones. */
-function isDue({ isSettled, deadlineMs }: PendingRequest, nowMs: number): boolean {
+function needsSending({ isSettled, deadlineMs }: PendingRequest, nowMs: number): boolean {
   return !isSettled && deadlineMs > nowMs;
 }
 

@@ -9,7 +9,7 @@ import {
   requestKind,
 } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
-import { type AnswerReader } from "./pending-request.ts";
+import { type ResponseReader } from "./pending-request.ts";
 
 /** Where requests go: to a database, or within a transaction. */
 export interface RequestPath {
@@ -34,7 +34,7 @@ export interface RequestPath {
    */
   abort(error: unknown): boolean;
   /** Ends the request that was begun, and resolves with its answer as decoded by `read`. The server continues the trace of `span`. */
-  submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T>;
+  submit<T>(kind: RequestKind, read: ResponseReader<T>, span?: Span): Promise<T>;
 }
 
 /** The path for requests that are valid on one connection only. They never move to another. */
@@ -45,7 +45,7 @@ export interface ChannelPath {
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter;
   abortOn(channel: Channel): void;
   /** Resolves at the end of this turn, when its requests have left. */
-  sent(): Promise<void>;
+  endOfTurn(): Promise<void>;
   /**
    * As `submit`, for what `beginOn` began.
    *
@@ -54,24 +54,24 @@ export interface ChannelPath {
   submitOn<T>(
     channel: Channel,
     kind: RequestKind,
-    read: AnswerReader<T>,
+    read: ResponseReader<T>,
     transaction?: string,
   ): Promise<T>;
 }
 
 /** The same path, for the requests of a call that may be traced. */
-export function pathWithin(path: RequestPath, span: Span | undefined): RequestPath {
+export function pathWithSpan(path: RequestPath, span: Span | undefined): RequestPath {
   return span === undefined ? path : tracedPath(path, span);
 }
 
 function tracedPath(path: RequestPath, span: Span): RequestPath {
-  return { ...copyOf(path), submit: (kind, read) => path.submit(kind, read, span) };
+  return { ...copyPath(path), submit: (kind, read) => path.submit(kind, read, span) };
 }
 
 /** The same path, for reads as of a version. A server that does not know AT refuses it, where it might ignore a further field. */
-export function pathAt(path: RequestPath, at: number): RequestPath {
+export function pathAtVersion(path: RequestPath, at: number): RequestPath {
   return {
-    ...copyOf(path),
+    ...copyPath(path),
     begin(kind, fields) {
       const frame = path.begin(requestKind(RequestCode.AT)!, fields + 2);
       frame.uint(at);
@@ -82,9 +82,9 @@ export function pathAt(path: RequestPath, at: number): RequestPath {
 }
 
 /** The same path, for requests that obey the rules for these claims. A server that does not know AS refuses it. */
-export function pathAs(path: RequestPath, claims: Claims): RequestPath {
+export function pathWithClaims(path: RequestPath, claims: Claims): RequestPath {
   return {
-    ...copyOf(path),
+    ...copyPath(path),
     begin(kind, fields) {
       // A write stays one, so that it gets its number.
       const frame = path.begin({ ...kind, code: RequestCode.AS }, fields + 2);
@@ -96,12 +96,12 @@ export function pathAs(path: RequestPath, claims: Claims): RequestPath {
 }
 
 /** The same path, for writes under a lease. The fields form one array, because a request has room for only 12. */
-export function pathFenced(
+export function pathWithLease(
   path: RequestPath,
   lease: NonNullable<CallerContext["lease"]>,
 ): RequestPath {
   return {
-    ...copyOf(path),
+    ...copyPath(path),
     begin(kind, fields) {
       const frame = path.begin({ ...kind, code: RequestCode.FENCED }, 1);
       frame.array(fields + 3);
@@ -113,7 +113,7 @@ export function pathFenced(
   };
 }
 
-export function copyOf(path: RequestPath): RequestPath {
+export function copyPath(path: RequestPath): RequestPath {
   return {
     pinned: path.pinned,
     ids: path.ids,
@@ -130,11 +130,11 @@ export function copyOf(path: RequestPath): RequestPath {
  * @param write Writes the fields. If it throws, the promise rejects with that error and nothing is sent.
  */
 // oxlint-disable-next-line eslint/max-params -- one call for each kind of request, side by side
-export function ask<T>(
+export function sendRaw<T>(
   path: RequestPath,
   kind: RequestKind,
   fields: number,
-  read: AnswerReader<T>,
+  read: ResponseReader<T>,
   write: (frame: FrameWriter) => void,
 ): Promise<T> {
   for (;;) {

@@ -30,7 +30,7 @@ export const ATTEMPTS_MAX = 7;
 const FINAL_CODES: ReadonlySet<string> = new Set(["FORBIDDEN", "WRITE_OVERTAKEN"]);
 
 /** The state of a request that decides about a retry. */
-export interface Repeatable {
+export interface RetryState {
   readonly kind: RequestKind;
   /** Times it was sent and answered with an error. */
   readonly attempts: number;
@@ -41,14 +41,14 @@ export interface Repeatable {
 }
 
 /** What to do with a request whose connection was lost. */
-export function afterLoss(request: Repeatable, wasSent: boolean): RetryDecision {
+export function decideAfterLoss(request: RetryState, wasSent: boolean): RetryDecision {
   const { kind, isNumbered } = request;
   if (kind.isBound) return "fail";
   return wasSent && kind.isWrite && !isNumbered ? "fail" : "again";
 }
 
 /** What to do with a request that was answered with an error. */
-export function afterError(request: Repeatable, error: KvsError): RetryDecision {
+export function decideAfterError(request: RetryState, error: KvsError): RetryDecision {
   const { kind, attempts, isNumbered, isInDoubt } = request;
   if (kind.isBound) return "fail";
   // The error concerns only this copy. An earlier one may have been executed, so retry until the deadline.
@@ -70,7 +70,11 @@ export function afterError(request: Repeatable, error: KvsError): RetryDecision 
  *
  * @param leftMs The time until its deadline.
  */
-export function afterLimit(request: Repeatable, error: KvsError, leftMs: number): RetryDecision {
+export function decideAfterRateLimit(
+  request: RetryState,
+  error: KvsError,
+  leftMs: number,
+): RetryDecision {
   if (request.kind.isBound) return "fail";
   return request.isInDoubt || retryAfterMsOf(error)! < leftMs ? "again" : "fail";
 }
@@ -85,8 +89,8 @@ function attemptsMax({ code, details }: KvsError): number {
 /** Redirects that are followed without a pause. More of them may be a loop. */
 const REDIRECTS_AT_ONCE_MAX = 2;
 /** Attempts with short pauses. Including the time to connect, they last about as long as an election. */
-const SEEK_QUICK_MAX = 8;
-const SEEK_BACKOFF_MAX_MS = 250;
+const SEARCH_QUICK_MAX = 8;
+const SEARCH_BACKOFF_MAX_MS = 250;
 
 /**
  * How long to wait before the next node of a cluster is asked.
@@ -94,9 +98,12 @@ const SEEK_BACKOFF_MAX_MS = 250;
  * @param attempt 1 for the first after a request was answered.
  * @param isTold Whether the previous node named the leader.
  */
-export function seekDelayMs(attempt: number, isTold: boolean, random: Random): number {
-  if (isTold && attempt <= REDIRECTS_AT_ONCE_MAX) return 0;
-  return Math.min(backoffMs(Math.max(1, attempt - SEEK_QUICK_MAX), random), SEEK_BACKOFF_MAX_MS);
+export function nextNodeDelayMs(attempt: number, isRedirect: boolean, random: Random): number {
+  if (isRedirect && attempt <= REDIRECTS_AT_ONCE_MAX) return 0;
+  return Math.min(
+    backoffMs(Math.max(1, attempt - SEARCH_QUICK_MAX), random),
+    SEARCH_BACKOFF_MAX_MS,
+  );
 }
 
 const BACKOFF_FIRST_MS = 20;

@@ -14,14 +14,14 @@
  */
 import { type Clock, type Timer } from "@kvs/env";
 import { type Channel } from "./channel.ts";
-import { type PendingRequest, byCall } from "./pending-request.ts";
+import { type PendingRequest, byCallOrder } from "./pending-request.ts";
 import { type PendingRequests } from "./pending-requests.ts";
 import { type RequestFrames } from "./request-frames.ts";
 
 /** The longest wait for answers, beyond what the distance explains. A write may wait far longer for a lock, and a former leader may never answer. */
 const HOLD_MS = 300;
 
-export interface RepeaterDependencies {
+export interface RetryQueueDependencies {
   readonly clock: Clock;
   readonly pending: PendingRequests;
   /** The lane of requests for the leader. */
@@ -33,49 +33,49 @@ export interface RepeaterDependencies {
   readonly abandon: (channel: Channel) => void;
 }
 
-export class Repeater {
-  readonly #deps: RepeaterDependencies;
+export class RetryQueue {
+  readonly #deps: RetryQueueDependencies;
   /** The requests of the leader's lane that have come back, in any order. */
-  #returned: PendingRequest[] = [];
+  #retries: PendingRequest[] = [];
   /** The writes whose answers the lane waits for, and the timer that ends this wait. */
   #awaited: PendingRequest[] = [];
   #holdTimer: Timer | undefined;
   /** Numbered writes that pause by themselves, with their timers. */
-  readonly #pausing = new Map<PendingRequest, Timer>();
+  readonly #delayed = new Map<PendingRequest, Timer>();
   /** Set while the lane pauses before it asks the same node again. */
   #pauseTimer: Timer | undefined;
 
-  constructor(deps: RepeaterDependencies) {
+  constructor(deps: RetryQueueDependencies) {
     this.#deps = deps;
   }
 
   /** Whether `release` has anything to do. */
   get isHolding(): boolean {
-    return this.#returned.length > 0 || this.#holdTimer !== undefined;
+    return this.#retries.length > 0 || this.#holdTimer !== undefined;
   }
 
   /** Queues a request in its lane again after a delay. Others may overtake it, as far as its node lets them. */
   sendLater(request: PendingRequest, delayMs: number): void {
     request.channel = undefined;
     const timer = this.#deps.clock.schedule(delayMs, () => {
-      this.#pausing.delete(request);
+      this.#delayed.delete(request);
       this.#append(request);
     });
-    if (request.isNumbered) this.#pausing.set(request, timer);
+    if (request.isNumbered) this.#delayed.set(request, timer);
   }
 
   /** Queues requests again, ahead of all that were called after them. @param pauseMs The least time until they leave. */
   sendInOrder(requests: readonly PendingRequest[], pauseMs = 0): void {
     const { clock, lane, flushSoon } = this.#deps;
     // Only the node that has refused a write keeps the later ones of its key behind it.
-    for (const [request, timer] of this.#pausing) {
+    for (const [request, timer] of this.#delayed) {
       timer.cancel();
-      this.#returned.push(request);
+      this.#retries.push(request);
     }
-    this.#pausing.clear();
+    this.#delayed.clear();
     for (const request of requests) {
       request.channel = undefined;
-      if (request.lane === lane) this.#returned.push(request);
+      if (request.lane === lane) this.#retries.push(request);
     }
     if (requests.some(({ isNumbered }) => isNumbered)) this.awaitWrites();
     if (pauseMs > 0) {
@@ -85,16 +85,16 @@ export class Repeater {
       });
     }
     // These calls may send at once, so they come last.
-    for (const request of requests.toSorted(byCall))
+    for (const request of requests.toSorted(byCallOrder))
       if (request.lane !== lane) this.#append(request);
-    if (this.#returned.length > 0) flushSoon(lane);
+    if (this.#retries.length > 0) flushSoon(lane);
   }
 
   /** Holds the lane until the writes that are under way are answered or given back. */
   awaitWrites(): void {
     const { clock, pending, isOrdered } = this.#deps;
     if (!isOrdered || this.#holdTimer !== undefined) return;
-    this.#awaited = [...pending.all()].filter(isWriteUnderWay);
+    this.#awaited = [...pending.all()].filter(isWriteInFlight);
     if (this.#awaited.length === 0) return;
     const holdMs = HOLD_MS + this.#awaited[0]!.channel!.distanceMs;
     this.#holdTimer = clock.schedule(holdMs, () => this.#abandonChannels());
@@ -103,13 +103,13 @@ export class Repeater {
   /** Puts what has come back into the lane, if the wait is over. @returns Whether the lane may send. */
   release(): boolean {
     const awaited = this.#awaited;
-    while (awaited.length > 0 && !isWriteUnderWay(awaited.at(-1)!)) awaited.pop();
+    while (awaited.length > 0 && !isWriteInFlight(awaited.at(-1)!)) awaited.pop();
     if (awaited.length > 0 || this.#pauseTimer !== undefined) return false;
     this.#holdTimer?.cancel();
     this.#holdTimer = undefined;
-    const returned = this.#returned;
-    this.#returned = [];
-    if (returned.length > 0) this.#deps.lane.insert(returned, this.#deps.clock.monotonicMs());
+    const retries = this.#retries;
+    this.#retries = [];
+    if (retries.length > 0) this.#deps.lane.insertInOrder(retries, this.#deps.clock.monotonicMs());
     return true;
   }
 
@@ -120,7 +120,7 @@ export class Repeater {
 
   #abandonChannels(): void {
     const { lane, abandon, flushSoon } = this.#deps;
-    const channels = new Set(this.#awaited.filter(isWriteUnderWay).map(({ channel }) => channel!));
+    const channels = new Set(this.#awaited.filter(isWriteInFlight).map(({ channel }) => channel!));
     for (const channel of channels) abandon(channel);
     this.#awaited = [];
     flushSoon(lane);
@@ -129,12 +129,12 @@ export class Repeater {
   #append(request: PendingRequest): void {
     const nowMs = this.#deps.clock.monotonicMs();
     if (request.isSettled || request.deadlineMs <= nowMs) return; // the sweep timer rejects overdue requests
-    request.lane.addAgain(request, nowMs);
+    request.lane.addRetry(request, nowMs);
     this.#deps.flushSoon(request.lane);
   }
 }
 
 /** Whether a request is a numbered write outside a transaction, and waits for an answer. */
-export function isWriteUnderWay({ isNumbered, isSettled, channel, kind }: PendingRequest): boolean {
+export function isWriteInFlight({ isNumbered, isSettled, channel, kind }: PendingRequest): boolean {
   return isNumbered && !isSettled && channel !== undefined && !kind.isBound;
 }

@@ -11,7 +11,7 @@ import { RemoteBatches } from "./remote-batches.ts";
 import { type RequestPath } from "./request-path.ts";
 
 /** Sends a request about data, as its format says. */
-export function send<R extends DataRequest>(
+export function sendRequest<R extends DataRequest>(
   path: RequestPath,
   request: R,
 ): AnswerTo<R> | Promise<AnswerTo<R>> {

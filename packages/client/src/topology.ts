@@ -38,19 +38,19 @@ export class Topology extends ManyFields {
   #ignoredRedirects = 0;
   #members: readonly HostAddress[] = [];
   /** The cluster and applied index of the node that reported the members. A removed node reports an outdated list. */
-  #toldBy = { clusterId: 0, appliedIndex: 0 };
+  #reporter = { clusterId: 0, appliedIndex: 0 };
   #addresses: readonly HostAddress[];
   #leader: HostAddress | undefined;
   #term = 0;
   /** The leader of that term. */
-  #ledTerm: HostAddress | undefined;
+  #termLeader: HostAddress | undefined;
   #turn = 0;
   #readNodes: readonly ReadNode[] = [];
   /** When the timeline of the current primary began, and the addresses that are known to be of that primary. */
   #timelineStart: number | undefined;
   readonly #siteHosts = new Set<string>();
   /** Whether the URL names only the nodes of one standby. That ends for good when one of them answers as a primary. */
-  isOfStandby = false;
+  isOnStandby = false;
   /** The cluster of the last node that the client has met, standalone servers and standbys aside. */
   #clusterId: number | undefined;
 
@@ -100,12 +100,12 @@ export class Topology extends ManyFields {
    */
   isReplaced(node: SiteState, via: HostAddress): boolean {
     const { timelineStart = Infinity } = node;
-    if (this.isStranger(node)) return true;
+    if (this.isForeignServer(node)) return true;
     return timelineStart < (this.#timelineStart ?? 0) && !this.#siteHosts.has(describeHost(via));
   }
 
   /** Whether this node is a standalone server, although the hosts are known to be of another cluster. */
-  isStranger({ isStandalone, clusterId }: SiteState): boolean {
+  isForeignServer({ isStandalone, clusterId }: SiteState): boolean {
     if (isStandalone !== true || this.#addresses.length === 1) return false;
     return (this.#clusterId ?? clusterId) !== clusterId;
   }
@@ -122,11 +122,11 @@ export class Topology extends ManyFields {
 
   /** Whether requests for the leader may go to this node. */
   isUsable(node: SiteState, via: HostAddress): boolean {
-    return node.isStandby === true ? this.isOfStandby : !this.isReplaced(node, via);
+    return node.isStandby === true ? this.isOnStandby : !this.isReplaced(node, via);
   }
 
   /** Takes note of what a usable node says about its site. @returns Whether its timeline replaces a known one. */
-  meet(node: SiteState, via: HostAddress): boolean {
+  noteSite(node: SiteState, via: HostAddress): boolean {
     const { isStandby, timelineStart } = node;
     if (this.#isAvoided(via)) this.#prefersSeeds = false;
     if (isStandby === true) return false;
@@ -135,11 +135,11 @@ export class Topology extends ManyFields {
     this.#timelineStart = timelineStart ?? before;
     const isOther = this.#timelineStart !== before;
     if (isOther) this.#siteHosts.clear();
-    if (isOther || this.isOfStandby) {
-      this.#toldBy = { clusterId: 0, appliedIndex: 0 };
+    if (isOther || this.isOnStandby) {
+      this.#reporter = { clusterId: 0, appliedIndex: 0 };
       this.#term = 0;
     }
-    this.isOfStandby = false;
+    this.isOnStandby = false;
     if (timelineStart !== undefined) this.#siteHosts.add(describeHost(via));
     return isOther && before !== undefined;
   }
@@ -149,7 +149,7 @@ export class Topology extends ManyFields {
   }
 
   /** Whether this node is the presumed leader, or no leader is known. */
-  isRight(address: HostAddress): boolean {
+  mayBeLeader(address: HostAddress): boolean {
     return this.#leader === undefined || isSame(this.#leader, address);
   }
 
@@ -158,8 +158,8 @@ export class Topology extends ManyFields {
    * not abandoning the requests that are pending here.
    */
   isDeposed(address: HostAddress): boolean {
-    const isOther = this.#ledTerm !== undefined && !isSame(this.#ledTerm, address);
-    return isOther && !this.isRight(address);
+    const isOther = this.#termLeader !== undefined && !isSame(this.#termLeader, address);
+    return isOther && !this.mayBeLeader(address);
   }
 
   /** The address to connect to: the leader's or, if none is known, the next in round-robin order. */
@@ -171,7 +171,7 @@ export class Topology extends ManyFields {
   }
 
   /** Records that a node is unreachable or not the leader, so that other nodes are tried first. */
-  doubt(address: HostAddress): void {
+  skip(address: HostAddress): void {
     if (this.#leader !== undefined && isSame(this.#leader, address)) this.#leader = undefined;
     // Skip only this node. Otherwise a node that names a dead leader would be asked again and again.
     const isNext = isSame(this.#addresses[this.#turn]!, address);
@@ -190,7 +190,7 @@ export class Topology extends ManyFields {
     this.#leader = leader;
     if (this.#addresses.some((each) => isSame(each, leader))) return;
     this.#members = [...this.#members, leader].slice(-NODES_MAX);
-    this.#list();
+    this.#rebuildAddresses();
   }
 
   /**
@@ -201,37 +201,38 @@ export class Topology extends ManyFields {
    */
   learn(status: ClusterStatus, via: HostAddress): boolean {
     if (this.#isDirect || !this.isUsable(status, via)) return false;
-    const isPromoted = this.meet(status, via);
+    const isPromoted = this.noteSite(status, via);
     const members = status.members.filter(({ role }) => role !== "joining").slice(0, NODES_MAX);
     const nodeCount = members.length + (status.replicas?.length ?? 0);
     if (nodeCount < 2 && this.#members.length === 0 && !isPromoted) return false;
     this.#learnNodes({ ...status, members });
     if (status.role === "leader") {
       this.#ignoredRedirects = 0;
-      return this.#believe(via, status.term);
+      return this.#acceptLeader(via, status.term);
     }
-    const leads = members.find(({ name }) => name === status.leaderName);
-    const leader = this.#toDial(leads?.address ?? "");
-    return leader !== undefined && this.#believe(leader, status.term);
+    const leading = members.find(({ name }) => name === status.leaderName);
+    const leader = this.#usableAddress(leading?.address ?? "");
+    return leader !== undefined && this.#acceptLeader(leader, status.term);
   }
 
   #learnNodes({ clusterId, appliedIndex, members, replicas = [] }: ClusterStatus): void {
-    if (clusterId === this.#toldBy.clusterId && appliedIndex < this.#toldBy.appliedIndex) return;
-    this.#toldBy = { clusterId, appliedIndex };
+    if (clusterId === this.#reporter.clusterId && appliedIndex < this.#reporter.appliedIndex)
+      return;
+    this.#reporter = { clusterId, appliedIndex };
     this.#members = members
       .toSorted((one, other) => Number(one.role === "learner") - Number(other.role === "learner"))
-      .flatMap(({ address }) => this.#toDial(address) ?? []);
+      .flatMap(({ address }) => this.#usableAddress(address) ?? []);
     for (const member of this.#members) this.#siteHosts.add(describeHost(member));
     const withData = [...members.filter(({ role }) => role !== "witness"), ...replicas];
     this.#readNodes = withData.flatMap(({ address: text, region, zone }) => {
-      const address = this.#toDial(text);
+      const address = this.#usableAddress(text);
       return address === undefined ? [] : { address, region, zone };
     });
-    this.#list();
+    this.#rebuildAddresses();
   }
 
   /** A reported address; `undefined` if it is malformed or avoided. */
-  #toDial(reported: string): HostAddress | undefined {
+  #usableAddress(reported: string): HostAddress | undefined {
     const address = parseAddress(reported);
     return address === undefined || this.#isAvoided(address) ? undefined : address;
   }
@@ -241,19 +242,19 @@ export class Topology extends ManyFields {
   }
 
   /** A term has one leader at most: only a later one has another. */
-  #believe(leader: HostAddress, term: number): boolean {
+  #acceptLeader(leader: HostAddress, term: number): boolean {
     if (term < this.#term) return false;
     const before = this.#leader;
     const isNews = term > this.#term || before === undefined;
     this.#term = term;
     if (!isNews) return false;
-    this.#ledTerm = leader; // also if a redirect has named it already
+    this.#termLeader = leader; // also if a redirect has named it already
     if (before !== undefined && isSame(before, leader)) return false;
     this.#leader = leader;
     return true;
   }
 
-  #list(): void {
+  #rebuildAddresses(): void {
     const others = this.#seeds.filter((seed) => !this.#members.some((each) => isSame(each, seed)));
     this.#addresses = [...this.#members, ...others];
     this.#turn %= this.#addresses.length;

@@ -12,9 +12,9 @@ import { isKvsError } from "@kvs/env";
 
 interface EarlyRequest {
   /** Absent for a request that was made after the failure. */
-  readonly answer: Promise<unknown> | undefined;
+  readonly response: Promise<unknown> | undefined;
   readonly sendAgain: () => Promise<unknown>;
-  readonly resolve: (answer: unknown) => void;
+  readonly resolve: (response: unknown) => void;
 }
 
 export interface BeginSteps {
@@ -40,15 +40,15 @@ export class UnconfirmedBegin {
   }
 
   /** The answer that the caller of a request gets. */
-  add<T>(answer: Promise<T> | undefined, sendAgain: () => Promise<T>): Promise<T> {
-    answer?.catch(() => undefined); // it is dropped if the begin fails
+  add<T>(response: Promise<T> | undefined, sendAgain: () => Promise<T>): Promise<T> {
+    response?.catch(() => undefined); // it is dropped if the begin fails
     return new Promise<unknown>(
-      (resolve) => void this.#requests.push({ answer, sendAgain, resolve }),
+      (resolve) => void this.#requests.push({ response, sendAgain, resolve }),
     ) as Promise<T>;
   }
 
   /** Whether a commit that was sent behind the begin has had no effect because the begin has failed. */
-  async hasStopped(commit: Promise<unknown>): Promise<boolean> {
+  async hasStoppedCommit(commit: Promise<unknown>): Promise<boolean> {
     this.#mayBeCommitted = commit.then(
       () => true,
       (error: unknown) => !isKvsError(error) || error.outcome !== "none",
@@ -70,8 +70,8 @@ export class UnconfirmedBegin {
       else failure = await steps.beginAgain().catch((next: unknown) => next);
     }
     steps.settle(failure);
-    for (const { answer, sendAgain, resolve } of this.#requests) {
-      if (failure === undefined) resolve(this.hasFailed ? sendAgain() : answer);
+    for (const { response, sendAgain, resolve } of this.#requests) {
+      if (failure === undefined) resolve(this.hasFailed ? sendAgain() : response);
       else resolve(Promise.reject(failure));
     }
   }

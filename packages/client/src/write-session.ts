@@ -3,16 +3,16 @@ import { type FrameWriter, type NumberedWrite } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 
 /** A write whose answer may be asked for. */
-export interface Unanswered {
+export interface TrackedWrite {
   sequence: number;
   readonly isSettled: boolean;
 }
 
 export interface WriteSessionDependencies {
   /** Asks over this channel for a session. Returns its id. */
-  readonly ask: (channel: Channel) => Promise<number>;
+  readonly requestSession: (channel: Channel) => Promise<number>;
   /** Called when the session has opened, or when it is time to try again. */
-  readonly opened: () => void;
+  readonly onOpened: () => void;
 }
 
 /** Writes that may be left in the list after they settled. */
@@ -21,18 +21,18 @@ const SETTLED_MAX = 1024;
  * Writes from the oldest unanswered one on, after which the client changes sessions. A server refuses at four times as
  * many, and counts up to twice as many as there are.
  */
-const SPAN_MAX = 32_768;
+const WINDOW_MAX = 32_768;
 /** The pause after a failure to open a session. */
 const RETRY_MS = 20;
 
 /** A session that takes no new writes. It has those with the numbers [from, to). */
-interface RestingSession {
+interface ParkedSession {
   id: number;
   /** Then it needs a successor of its own: the floor of the session in use is above its numbers. */
   isExpired: boolean;
   readonly from: number;
   readonly to: number;
-  unanswered: readonly Unanswered[];
+  writes: readonly TrackedWrite[];
 }
 
 /**
@@ -51,11 +51,11 @@ export class WriteSession {
   #opening: Promise<void> | undefined;
   #lastSequence = 0;
   /** In the order of their numbers; those before `#head` are settled. */
-  #unanswered: Unanswered[] = [];
+  #writes: TrackedWrite[] = [];
   #head = 0;
   /** The lowest number that belongs to the session in use. */
   #firstSequence = 1;
-  #resting: RestingSession[] = [];
+  #parked: ParkedSession[] = [];
 
   constructor(environment: Environment, deps: WriteSessionDependencies) {
     this.#environment = environment;
@@ -76,7 +76,7 @@ export class WriteSession {
   }
 
   /**
-   * Tries to open a session, and resolves when the attempt ends. `opened` is called then, or after a pause if it
+   * Tries to open a session, and resolves when the attempt ends. `onOpened` is called then, or after a pause if it
    * failed.
    */
   open(channel: Channel): Promise<void> {
@@ -91,33 +91,33 @@ export class WriteSession {
   /** The session of the write with this number. */
   idOf(sequence: number): number {
     if (sequence >= this.#firstSequence) return this.#id;
-    return this.#resting.find(({ from, to }) => from <= sequence && sequence < to)?.id ?? this.#id;
+    return this.#parked.find(({ from, to }) => from <= sequence && sequence < to)?.id ?? this.#id;
   }
 
   /** Whether later writes than the one with this number have gone into another session. */
-  isResting(sequence: number): boolean {
+  isParked(sequence: number): boolean {
     return sequence < this.#firstSequence;
   }
 
   /** Changes to another session if this one has gone far ahead of its oldest unanswered write. Replaces expired ones. */
-  keepRoom(channel: Channel): void {
+  rotateIfNeeded(channel: Channel): void {
     if (!this.isOpen || this.#opening !== undefined) return;
-    if (this.#resting.some(isExpired)) return void this.open(channel);
-    if (this.#lastSequence - this.#floor() < SPAN_MAX) return;
-    for (const each of this.#resting) each.unanswered = each.unanswered.filter(isWaiting);
-    const at = this.#resting.findIndex(({ unanswered }) => unanswered.length === 0);
+    if (this.#parked.some(isExpired)) return void this.open(channel);
+    if (this.#lastSequence - this.#floor() < WINDOW_MAX) return;
+    for (const each of this.#parked) each.writes = each.writes.filter(isUnsettled);
+    const at = this.#parked.findIndex(({ writes }) => writes.length === 0);
     if (at < 0) void this.open(channel);
-    else this.#changeTo(this.#resting.splice(at, 1)[0]!.id);
+    else this.#switchTo(this.#parked.splice(at, 1)[0]!.id);
   }
 
   /** Forgets the session with this id, which has expired in the cluster. */
-  expired(id: unknown): void {
+  markExpired(id: unknown): void {
     if (id === this.#id) this.#id = 0;
-    for (const each of this.#resting) if (each.id === id) each.isExpired = true;
+    for (const each of this.#parked) if (each.id === id) each.isExpired = true;
   }
 
-  /** Writes the number of the next write; `code` is that of its kind. Then call `note`. */
-  writeNext(frame: FrameWriter, code: number): void {
+  /** Writes the number of the next write; `code` is that of its kind. Then call `track`. */
+  writeNumber(frame: FrameWriter, code: number): void {
     this.#lastSequence++;
     const sequence = this.#lastSequence;
     const number: NumberedWrite = {
@@ -130,41 +130,41 @@ export class WriteSession {
   }
 
   /** Tracks the most recently numbered write until it settles. */
-  note(write: Unanswered): void {
+  track(write: TrackedWrite): void {
     write.sequence = this.#lastSequence;
-    this.#unanswered.push(write);
+    this.#writes.push(write);
   }
 
   async #open(channel: Channel): Promise<void> {
-    const { ask, opened } = this.#deps;
+    const { requestSession, onOpened } = this.#deps;
     const { clock } = this.#environment;
     let id = 0;
     try {
-      id = await ask(channel);
-      const expired = this.isOpen ? this.#resting.find(isExpired) : undefined;
-      if (expired === undefined) this.#changeTo(id);
+      id = await requestSession(channel);
+      const expired = this.isOpen ? this.#parked.find(isExpired) : undefined;
+      if (expired === undefined) this.#switchTo(id);
       else Object.assign(expired, { id, isExpired: false });
     } catch (error) {
       if (!isKvsError(error)) throw error; // otherwise the queued writes retry at the next leader
-      clock.schedule(RETRY_MS, opened);
+      clock.schedule(RETRY_MS, onOpened);
     }
     this.#opening = undefined;
-    if (id !== 0) opened();
+    if (id !== 0) onOpened();
   }
 
   /** Writes that have no session, or one that has expired, move to the new one. */
-  #changeTo(id: number): void {
+  #switchTo(id: number): void {
     if (this.isOpen) {
       const [from, to] = [this.#firstSequence, this.#lastSequence + 1];
-      this.#resting.push({
+      this.#parked.push({
         id: this.#id,
         isExpired: false,
         from,
         to,
-        unanswered: this.#unanswered.filter(isWaiting),
+        writes: this.#writes.filter(isUnsettled),
       });
       this.#firstSequence = to;
-      this.#unanswered = [];
+      this.#writes = [];
       this.#head = 0;
     }
     this.#id = id;
@@ -172,21 +172,21 @@ export class WriteSession {
 
   /** The number below which all writes have settled. */
   #floor(): number {
-    const list = this.#unanswered;
+    const list = this.#writes;
     while (this.#head < list.length && list[this.#head]!.isSettled) this.#head++;
     const floor = list[this.#head]?.sequence ?? this.#lastSequence;
     if (this.#head >= SETTLED_MAX) {
-      this.#unanswered = list.slice(this.#head);
+      this.#writes = list.slice(this.#head);
       this.#head = 0;
     }
     return floor;
   }
 }
 
-function isWaiting({ isSettled }: Unanswered): boolean {
+function isUnsettled({ isSettled }: TrackedWrite): boolean {
   return !isSettled;
 }
 
-function isExpired(session: RestingSession): boolean {
+function isExpired(session: ParkedSession): boolean {
   return session.isExpired;
 }

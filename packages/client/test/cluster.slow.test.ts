@@ -1,6 +1,6 @@
 import { KvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
-import { connectionFailed, everyHostFailed } from "../src/client-error.ts";
+import { connectionFailedError, allHostsFailedError } from "../src/client-error.ts";
 import { type ClientEvent } from "../src/client-event.ts";
 import { type ClusterWorld, type NodeName, withCluster } from "./cluster-world.ts";
 import { Ledger } from "./ledger.ts";
@@ -151,10 +151,10 @@ test("hosts of the URL that stay silent make no call fail during one election af
 test("a wrong certificate tells more than a silent or stopped host", () => {
   const failures = ["NET_TLS", "NET_TIMEOUT", "NET_UNREACHABLE", "NET_REFUSED"].map((code, at) => {
     const cause = new KvsError(code, "it failed", { outcome: "none" });
-    return [`n${at}`, connectionFailed(`n${at}`, cause, undefined)] as const;
+    return [`n${at}`, connectionFailedError(`n${at}`, cause, undefined)] as const;
   });
 
-  expect(everyHostFailed(new Map(failures)).details).toMatchObject({ reported: "NET_TLS" });
+  expect(allHostsFailedError(new Map(failures)).details).toMatchObject({ reported: "NET_TLS" });
 });
 
 test("if no host can be reached, the error has the most telling cause and names all hosts", async () => {

@@ -19,8 +19,8 @@ interface Lane {
 function newLane(): Lane {
   const { environment } = new InstantWorld(new SimStorage({ random: createRandom(1) }));
   const session = new WriteSession(environment, {
-    ask: () => Promise.resolve(4711),
-    opened: () => undefined,
+    requestSession: () => Promise.resolve(4711),
+    onOpened: () => undefined,
   });
   const lane = new RequestFrames(session);
   const add: Lane["add"] = (id, seconds, isNumbered) => {
@@ -40,7 +40,7 @@ test("a write that was numbered before there was a session leaves with the sessi
   add(1, 1, true);
   await session.open({} as Channel);
   add(2, 1, true);
-  lane.cut();
+  lane.finishFrame();
 
   const reader = new FrameReader(lane.take(0).bytes);
   for (const id of [1, 2]) {
@@ -53,22 +53,22 @@ test("a write that was numbered before there was a session leaves with the sessi
 test("whether there must be a session is asked of the frame that leaves, not of one that was given up", () => {
   const { lane, add } = newLane();
   add(1, 1, false);
-  lane.cut();
+  lane.finishFrame();
   add(2, 10, true);
-  lane.cut();
+  lane.finishFrame();
 
-  expect([lane.isWaiting(0), lane.needsSession]).toEqual([true, false]);
-  expect([lane.isWaiting(5000), lane.needsSession]).toEqual([true, true]);
-  expect(lane.isWaiting(10_000)).toBe(false);
+  expect([lane.hasQueued(0), lane.needsSession]).toEqual([true, false]);
+  expect([lane.hasQueued(5000), lane.needsSession]).toEqual([true, true]);
+  expect(lane.hasQueued(10_000)).toBe(false);
 });
 
 test("a request whose deadline has passed is taken out of the frame that it waits in", () => {
   const { lane, add } = newLane();
   add(1, 1, false);
   add(2, 10, false);
-  lane.cut();
+  lane.finishFrame();
 
-  expect(lane.isWaiting(5000)).toBe(true);
+  expect(lane.hasQueued(5000)).toBe(true);
   const reader = new FrameReader(lane.take(5000).bytes);
 
   expect(reader.next()).toBe(true);

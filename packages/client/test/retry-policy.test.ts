@@ -3,11 +3,11 @@ import { REQUEST_KINDS, type RequestKind, requestKind, RequestCode } from "@kvs/
 import { expect, test } from "vitest";
 import {
   ATTEMPTS_MAX,
-  type Repeatable,
-  afterError,
-  afterLoss,
+  type RetryState,
+  decideAfterError,
+  decideAfterLoss,
   backoffMs,
-  seekDelayMs,
+  nextNodeDelayMs,
 } from "../src/retry-policy.ts";
 
 const read = requestKind(RequestCode.GET)!;
@@ -15,24 +15,24 @@ const write = requestKind(RequestCode.PUT)!;
 const step = requestKind(RequestCode.CURSOR_NEXT)!;
 
 /** A request of which nothing else is known. */
-function asked(kind: RequestKind, known: Partial<Repeatable> = {}): Repeatable {
+function asked(kind: RequestKind, known: Partial<RetryState> = {}): RetryState {
   return { kind, attempts: 1, isNumbered: false, isInDoubt: false, ...known };
 }
 
 test("what was not sent is sent, unless it belongs to the connection that is lost", () => {
-  expect(REQUEST_KINDS.filter((kind) => afterLoss(asked(kind), false) === "fail")).toEqual(
+  expect(REQUEST_KINDS.filter((kind) => decideAfterLoss(asked(kind), false) === "fail")).toEqual(
     REQUEST_KINDS.filter(({ isBound }) => isBound),
   );
 });
 
 test("what was sent is sent again only if it changes nothing", () => {
   expect([
-    afterLoss(asked(read), true),
-    afterLoss(asked(write), true),
-    afterLoss(asked(step), true),
+    decideAfterLoss(asked(read), true),
+    decideAfterLoss(asked(write), true),
+    decideAfterLoss(asked(step), true),
   ]).toEqual(["again", "fail", "fail"]);
   for (const kind of REQUEST_KINDS) {
-    if (kind.isWrite) expect(afterLoss(asked(kind), true), kind.name).toBe("fail");
+    if (kind.isWrite) expect(decideAfterLoss(asked(kind), true), kind.name).toBe("fail");
   }
 });
 
@@ -40,23 +40,25 @@ test("an answer is repeated only if it is retryable and nothing happened, a few 
   const error = (retryable: boolean, outcome: "none" | "applied" | "unknown"): KvsError =>
     new KvsError("X", "m", { retryable, outcome });
 
-  expect(afterError(asked(write), error(true, "none"))).toBe("again");
-  expect(afterError(asked(read, { attempts: ATTEMPTS_MAX - 1 }), error(true, "none"))).toBe(
+  expect(decideAfterError(asked(write), error(true, "none"))).toBe("again");
+  expect(decideAfterError(asked(read, { attempts: ATTEMPTS_MAX - 1 }), error(true, "none"))).toBe(
     "again",
   );
-  expect(afterError(asked(read, { attempts: ATTEMPTS_MAX }), error(true, "none"))).toBe("fail");
-  expect(afterError(asked(write), error(false, "none"))).toBe("fail");
-  expect(afterError(asked(write), error(true, "unknown"))).toBe("fail");
-  expect(afterError(asked(write), error(true, "applied"))).toBe("fail");
-  expect(afterError(asked(step), error(true, "none"))).toBe("fail");
+  expect(decideAfterError(asked(read, { attempts: ATTEMPTS_MAX }), error(true, "none"))).toBe(
+    "fail",
+  );
+  expect(decideAfterError(asked(write), error(false, "none"))).toBe("fail");
+  expect(decideAfterError(asked(write), error(true, "unknown"))).toBe("fail");
+  expect(decideAfterError(asked(write), error(true, "applied"))).toBe("fail");
+  expect(decideAfterError(asked(step), error(true, "none"))).toBe("fail");
 });
 
 test("a full disk is told at once, unless an earlier copy may have been executed", () => {
   const full = new KvsError("DISK_FULL", "m", { retryable: true, outcome: "none" });
   const put = asked(write, { isNumbered: true });
 
-  expect(afterError(put, full)).toBe("fail");
-  expect(afterError({ ...put, isInDoubt: true }, full)).toBe("again");
+  expect(decideAfterError(put, full)).toBe("fail");
+  expect(decideAfterError({ ...put, isInDoubt: true }, full)).toBe("again");
 });
 
 test("a write that the cluster knows again is sent until it is answered", () => {
@@ -65,14 +67,14 @@ test("a write that the cluster knows again is sent until it is answered", () => 
   const error = (code: string, outcome: "none" | "unknown", retryable = false): KvsError =>
     new KvsError(code, "m", { retryable, outcome });
 
-  expect(afterLoss(put, true)).toBe("again");
-  expect(afterError(put, error("RAFT_UNDECIDED", "unknown"))).toBe("again");
-  expect(afterError(inDoubt, error("OVERLOADED", "none", true))).toBe("again");
-  expect(afterError(inDoubt, error("DEADLINE_EXCEEDED", "none"))).toBe("again");
-  expect(afterError(put, error("DEADLINE_EXCEEDED", "none"))).toBe("fail");
-  expect(afterError(inDoubt, error("VERSION_MISMATCH", "none"))).toBe("fail");
-  expect(afterError(put, error("SESSION_EXPIRED", "none"))).toBe("again");
-  expect(afterError(inDoubt, error("SESSION_EXPIRED", "unknown"))).toBe("fail");
+  expect(decideAfterLoss(put, true)).toBe("again");
+  expect(decideAfterError(put, error("RAFT_UNDECIDED", "unknown"))).toBe("again");
+  expect(decideAfterError(inDoubt, error("OVERLOADED", "none", true))).toBe("again");
+  expect(decideAfterError(inDoubt, error("DEADLINE_EXCEEDED", "none"))).toBe("again");
+  expect(decideAfterError(put, error("DEADLINE_EXCEEDED", "none"))).toBe("fail");
+  expect(decideAfterError(inDoubt, error("VERSION_MISMATCH", "none"))).toBe("fail");
+  expect(decideAfterError(put, error("SESSION_EXPIRED", "none"))).toBe("again");
+  expect(decideAfterError(inDoubt, error("SESSION_EXPIRED", "unknown"))).toBe("fail");
 });
 
 test("pauses grow to a second, and differ", () => {
@@ -90,19 +92,19 @@ test("a request that another node takes is sent on until its deadline, unless it
   const refused = new KvsError("NOT_LEADER", "no", { outcome: "none", retryable: true });
   const doubtful = new KvsError("NOT_LEADER", "no", { outcome: "unknown", retryable: true });
 
-  expect(afterError(asked(write, { attempts: 1000 }), refused)).toBe("again");
-  expect(afterError(asked(step), refused)).toBe("fail");
-  expect(afterError(asked(write), doubtful)).toBe("fail");
+  expect(decideAfterError(asked(write, { attempts: 1000 }), refused)).toBe("again");
+  expect(decideAfterError(asked(step), refused)).toBe("fail");
+  expect(decideAfterError(asked(write), doubtful)).toBe("fail");
 });
 
 test("two leaders are followed at once, nodes asked often during an election, then a few times a second", () => {
   const random = createRandom(1);
 
-  expect([1, 2].map((attempt) => seekDelayMs(attempt, true, random))).toEqual([0, 0]);
+  expect([1, 2].map((attempt) => nextNodeDelayMs(attempt, true, random))).toEqual([0, 0]);
   for (let attempt = 3; attempt < 40; attempt++) {
-    const delayMs = seekDelayMs(attempt, true, random);
+    const delayMs = nextNodeDelayMs(attempt, true, random);
     expect(delayMs).toBeGreaterThanOrEqual(Math.min(250, 10 * 2 ** Math.max(0, attempt - 9)));
     expect(delayMs).toBeLessThanOrEqual(attempt < 10 ? 20 : 250);
   }
-  expect(seekDelayMs(1, false, random)).toBeGreaterThan(0);
+  expect(nextNodeDelayMs(1, false, random)).toBeGreaterThan(0);
 });

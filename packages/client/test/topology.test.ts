@@ -34,7 +34,7 @@ test("hosts of the URL come in turn until one leads", () => {
   expect([1, 2, 3].map(() => topology.next().host)).toEqual(["a", "b", "a"]);
   topology.follow(at("b:1"));
   expect([topology.next().host, topology.next().host]).toEqual(["b", "b"]);
-  topology.doubt(at("b:1"));
+  topology.skip(at("b:1"));
   expect(topology.leader).toBeUndefined();
 });
 
@@ -107,7 +107,7 @@ test("such a client tries the leader's own address after five redirects, and kee
   const tried = Array.from({ length: 12 }, () => {
     topology.follow(at("n3:1"));
     const next = topology.next();
-    topology.doubt(next);
+    topology.skip(next);
     return next.host;
   });
 

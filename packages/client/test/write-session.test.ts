@@ -11,18 +11,21 @@ const SPAN = 32_768;
 async function openSession() {
   const { environment } = new InstantWorld(new SimStorage({ random: createRandom(1) }));
   let lastId = 0;
-  const session = new WriteSession(environment, { ask: async () => ++lastId, opened: () => {} });
+  const session = new WriteSession(environment, {
+    requestSession: async () => ++lastId,
+    onOpened: () => {},
+  });
   let last: NumberedWrite | undefined;
   const frame = { once: (number: NumberedWrite) => (last = number) } as unknown as FrameWriter;
   const write = (isSettled: boolean): { sequence: number; isSettled: boolean } => {
     const made = { sequence: 0, isSettled };
-    session.writeNext(frame, 0);
-    session.note(made);
+    session.writeNumber(frame, 0);
+    session.track(made);
     return made;
   };
   const writeMany = async (count: number): Promise<void> => {
     for (let left = count; left > 0; left--) write(true);
-    session.keepRoom(CHANNEL);
+    session.rotateIfNeeded(CHANNEL);
     await session.opening;
     write(true);
   };
@@ -57,7 +60,7 @@ test("a write whose resting session has expired gets a session of its own, whose
   const waiting = write(false);
   await writeMany(SPAN);
 
-  session.expired(1);
+  session.markExpired(1);
   await writeMany(0);
 
   expect([session.idOf(waiting.sequence), last().session]).toEqual([3, 2]);
