@@ -169,7 +169,7 @@ export class MemberOrigin implements StreamOrigin {
    */
   #withPlainAccounts(commits: readonly StreamedCommit[]): readonly StreamedCommit[] {
     const isSecret = ({ isCompressible, batch }: StreamedCommit): boolean =>
-      isCompressible === true && this.#deps.accounts.isOfCluster(batch);
+      isCompressible === true && this.#deps.accounts.keysIn(batch) !== undefined;
     return commits.map((each) => (isSecret(each) ? { ...each, isCompressible: false } : each));
   }
 

@@ -411,7 +411,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const closed = replica.close();
     await raft.close();
     await closed;
-    await machine.close();
+    await machine.untilSessionsSaved();
     await kept;
     if (node.failure === undefined) {
       await saveCommitIndex(groupLog, node.core.commitIndex);

@@ -102,14 +102,7 @@ export class DiskSpace extends ManyFields {
     return this.#freeBytes < MARGIN_BYTES + COPIES * this.#deps.log.segmentBytes;
   }
 
-  /** Takes space for a batch, if there is some and no other batch waits. Call `release` when it has ended. */
-  tryReserve(batch: Uint8Array): boolean {
-    if (!this.canReserve(batch)) return false;
-    this.reserve(batch.length);
-    return true;
-  }
-
-  /** Whether `tryReserve` would succeed. */
+  /** Whether there is space for a batch now, and no other batch waits for space. */
   canReserve(batch: Uint8Array): boolean {
     return !this.#waiting.isHeld && this.#hasSpace(batch);
   }
@@ -121,19 +114,18 @@ export class DiskSpace extends ManyFields {
   }
 
   /**
-   * Like `tryReserve`, but waits for space and then calls `propose`. Batches wait in order. A small batch must not
+   * Waits for space, reserves it, and then calls `propose`. Batches wait in order. A small batch must not
    * overtake a larger one, because each was validated against the writes before it.
    *
    * @throws {KvsError} `DISK_FULL` (retryable, outcome none).
    */
-  async reserveLater<T>(batch: Uint8Array, propose: () => Promise<T>): Promise<T> {
+  reserveLater(batch: Uint8Array, propose: () => void): Promise<void> {
     const untilMs = this.#deps.environment.clock.monotonicMs() + WAIT_MS;
-    const { proposed } = await this.#waiting.run(async () => {
+    return this.#waiting.run(async () => {
       if (!this.#hasSpace(batch)) await this.#untilFits(batch, untilMs);
       this.reserve(batch.length);
-      return { proposed: propose() };
+      propose();
     });
-    return proposed;
   }
 
   /** Releases the space of a write that has succeeded or failed. */

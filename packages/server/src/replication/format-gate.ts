@@ -219,9 +219,9 @@ export class FormatGate {
   }
 
   /** The members and running replicas that have not reported a program that knows this format. */
-  #unreadyFor(format: number, since = 0): MissingMember[] {
+  #unreadyFor(format: number): MissingMember[] {
     const { members } = this.#deps.roster;
-    const unready = this.#membersBelow(format, members, ({ newest }) => newest, since);
+    const unready = this.#membersBelow(format, members, ({ newest }) => newest);
     return [...unready, ...this.#replicasBelow(format)];
   }
 

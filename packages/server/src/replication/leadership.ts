@@ -1,29 +1,21 @@
 import { type Environment, type KvsError, isKvsError, sleep } from "@kvs/env";
 import { DatabaseEngine, type EngineDependencies } from "@kvs/query/engine";
-import { type LeaderHint, notLeader } from "@kvs/protocol/internal";
-import { type NodeId, type RaftNode, type Term } from "@kvs/raft";
-import { type DiskSpace } from "./disk-space.ts";
+import { notLeader } from "@kvs/protocol/internal";
+import { type NodeId, type Term } from "@kvs/raft";
 import { type Fence } from "./fence.ts";
-import { RaftCommitLog } from "./raft-commit-log.ts";
+import { RaftCommitLog, type RaftCommitLogDependencies } from "./raft-commit-log.ts";
 import { leaderChangedError } from "./replication-error.ts";
-import { type StoreMachine } from "./store-machine.ts";
 
 /** Pause after a failed attempt to take over. */
 const RETRY_MS = 20;
 
-export interface LeadershipDependencies {
+export interface LeadershipDependencies extends Omit<RaftCommitLogDependencies, "clock" | "term"> {
   readonly environment: Environment;
-  readonly node: RaftNode;
-  readonly machine: StoreMachine;
-  readonly diskSpace: DiskSpace;
   readonly fence: Fence;
-  /** The number of the cluster's timelines. */
-  readonly timelineCount: () => number;
   /** The parts of an engine on the current store. */
   readonly engineParts: () => Promise<EngineDependencies>;
   /** Makes the first writes of a term, before anybody else gets the engine. */
   readonly prepare: (engine: DatabaseEngine) => Promise<void>;
-  readonly leader: () => LeaderHint | undefined;
   /** As `StoreCondition.stall`. */
   readonly stall: (error: KvsError) => boolean;
 }
@@ -136,14 +128,12 @@ export class Leadership {
           term: leading.term,
         });
         for (const ready of this.#readyWaiters.splice(0)) ready.resolve();
-        this.#notify();
+        return this.#notify();
       } catch (error) {
         if (!isKvsError(error)) throw error;
         if (this.#leading === leading && !error.retryable) return this.#stopReplica(error);
         await sleep(environment.clock, RETRY_MS);
-        continue;
       }
-      return;
     }
   }
 
@@ -154,20 +144,10 @@ export class Leadership {
   }
 
   async #openLog(term: Term): Promise<RaftCommitLog> {
-    const { environment, node, machine, diskSpace, fence, timelineCount, leader } = this.#deps;
+    const { environment, node } = this.#deps;
     // Raft grants a read index only after an entry of the leader's term is committed and applied.
     await node.readIndex();
-    const { clock } = environment;
-    return new RaftCommitLog({
-      clock,
-      node,
-      machine,
-      diskSpace,
-      fence,
-      timelineCount,
-      term,
-      leader,
-    });
+    return new RaftCommitLog({ ...this.#deps, clock: environment.clock, term });
   }
 
   async #openEngine(log: RaftCommitLog): Promise<DatabaseEngine> {

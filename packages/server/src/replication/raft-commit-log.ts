@@ -9,7 +9,7 @@ import {
 import { type Clock, type Span, assert, isKvsError } from "@kvs/env/internal";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol/internal";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
-import { CommandEncoder, NO_BATCH } from "./command.ts";
+import { CommandEncoder, type CommandNumber, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence, fencedError } from "./fence.ts";
 import { NoEffectWrites } from "./sessions/no-effect-writes.ts";
@@ -79,9 +79,12 @@ export class RaftCommitLog implements ReplicatedCommitLog {
   /** A commit fails also with `DISK_FULL` (retryable, nothing happened), and a numbered one as `WriteClaims.claim` throws. */
   append(commit: Commit): void {
     const { diskSpace } = this.#deps;
-    if (diskSpace.tryReserve(commit.batch)) return this.#submit(commit);
+    if (diskSpace.canReserve(commit.batch)) {
+      diskSpace.reserve(commit.batch.length);
+      return this.#submit(commit);
+    }
     diskSpace
-      .reserveLater(commit.batch, async () => this.#submit(commit))
+      .reserveLater(commit.batch, () => this.#submit(commit))
       .catch((error: unknown) => commit.listener.onFailed(error));
   }
 
@@ -153,7 +156,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     if (count > 0)
       while ((timestamp - count) % SESSION_ID_STRIDE !== 0) timestamp = this.#nextTimestamp();
     const number = { session: owner ?? timestamp, sequence: 0, floor: 0 };
-    await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, number));
+    await this.#proposeEmpty(timestamp, number);
     return timestamp;
   }
 
@@ -162,7 +165,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     const timestamp = this.#nextTimestamp();
     this.claims.cancel(write, timestamp);
     this.#barrier = undefined;
-    await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, write));
+    await this.#proposeEmpty(timestamp, write);
   }
 
   /** Closes a write in the background. If Raft refuses the command, the next write of the session closes it instead. */
@@ -177,10 +180,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
 
   /** Waits until all earlier proposals are decided. */
   async untilDecided(): Promise<void> {
-    const { term } = this.#deps;
-    this.#barrier ??= this.#send(
-      this.#encoder.encode({ term, timestamp: this.#nextTimestamp() }, NO_BATCH),
-    );
+    this.#barrier ??= this.#proposeEmpty(this.#nextTimestamp());
     await this.#barrier;
   }
 
@@ -190,8 +190,9 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     return this.#hybridClock.next();
   }
 
-  async #send(command: Uint8Array): Promise<void> {
-    const { node, leader } = this.#deps;
+  async #proposeEmpty(timestamp: Timestamp, number?: CommandNumber): Promise<void> {
+    const { node, term, leader } = this.#deps;
+    const command = this.#encoder.encode({ term, timestamp }, NO_BATCH, number);
     try {
       if ((await node.submit(command)) === "refused") throw notLeader(leader());
     } catch (error) {

@@ -24,6 +24,7 @@ import {
   type SessionLog,
   type ResultRules,
   failWrite,
+  isFinalRefusal,
   executeRetry,
 } from "./sessions/execute-retry.ts";
 import { type Replica } from "./replica.ts";
@@ -423,8 +424,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
   }
 
   async #rejectWrite(error: unknown, engine: DatabaseEngine | undefined): Promise<never> {
-    const isFinal = isKvsError(error) && error.outcome === "none" && !error.retryable;
-    if (isFinal) await this.#confirmLeading(engine);
+    if (isFinalRefusal(error)) await this.#confirmLeading(engine);
     throw this.translateError(error);
   }
 

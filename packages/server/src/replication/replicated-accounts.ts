@@ -196,11 +196,6 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     if (taken.length < changes.length) this.clusterRows.apply(changes);
   }
 
-  /** Whether a batch writes into the cluster's database, which has the accounts. */
-  isOfCluster(batch: Uint8Array): boolean {
-    return this.#follower.changesIn(batch) !== undefined;
-  }
-
   /** The keys of the cluster's database that a batch would write. */
   keysIn(batch: Uint8Array): readonly FollowedKey[] | undefined {
     return this.#follower.changesIn(batch);

@@ -209,13 +209,8 @@ export class StoreMachine
     this.#isStopped = true;
   }
 
-  /** Waits for the session file to be saved. Call it after the last `apply`. */
-  async close(): Promise<void> {
-    await this.#saving;
-  }
-
   /**
-   * Makes all that was applied durable, and returns its last entry. Call it after `close`.
+   * Makes all that was applied durable, and returns its last entry. Call it after `untilSessionsSaved`.
    *
    * @throws {KvsError} as `Store.checkpoint`; errors of the disk.
    */
@@ -225,7 +220,7 @@ export class StoreMachine
     return this.#applied;
   }
 
-  /** Call it before the first `apply`, or after `close`. @throws {KvsError} of the disk. */
+  /** Call it before the first `apply`, or after `untilSessionsSaved`. @throws {KvsError} of the disk. */
   saveSessions(): Promise<void> {
     return this.#file.save(this.sessions.encode());
   }

@@ -146,7 +146,7 @@ export const mutants = [
     id: "server.refuse-without-proof",
     breaks: "a failed condition is reported without proof that the node still leads",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "if (isFinal) await",
+    find: "if (isFinalRefusal(error)) await",
     replace: "if (false) await",
     tests: {
       "packages/server/test/nodes/replicated-node.slow.test.ts":

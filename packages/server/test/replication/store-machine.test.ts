@@ -17,7 +17,7 @@ test("the log may be truncated only as far as the store is durable", () =>
     const { machine, state } = await open(environment, "data");
     await put(machine, 1);
     machine.durablePoint(); // begins to save the sessions
-    await machine.close();
+    await machine.untilSessionsSaved();
 
     expect(state.store.replicated.durableTs).toBeLessThan(state.store.publishedTs);
     expect(machine.durablePoint()).toBeUndefined();
@@ -60,7 +60,7 @@ test("the log may be truncated only as far as the sessions are saved", () =>
       await put(machine, index);
       await state.store.checkpoint();
       points.push(machine.durablePoint()); // begins to save the sessions
-      await machine.close();
+      await machine.untilSessionsSaved();
     }
 
     expect([...points, machine.durablePoint()]).toEqual([undefined, pointAt(1), pointAt(2)]);

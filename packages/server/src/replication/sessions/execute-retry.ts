@@ -102,7 +102,7 @@ export async function outcomeOf(log: SessionLog, write: NumberedWrite): Promise<
 }
 
 /** Whether an error says that the write had no effect, and that another try would end the same. */
-function isFinalRefusal(error: unknown): boolean {
+export function isFinalRefusal(error: unknown): boolean {
   return isKvsError(error) && error.outcome === "none" && !error.retryable;
 }
 

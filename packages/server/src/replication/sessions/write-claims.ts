@@ -41,11 +41,7 @@ export class WriteClaims {
     const claims = this.#claimsOf(write, version);
     const { session } = claims;
     const { sequence } = write;
-    // Writes nearly always arrive in order. A sequence above all earlier ones cannot be known, so the search is
-    // skipped.
-    if (sequence <= claims.highest || sequence <= session.highest) {
-      if (this.#isKnown(claims, sequence)) throw duplicateWriteError(write);
-    }
+    if (this.#isKnown(claims, sequence)) throw duplicateWriteError(write);
     // The floor in the table moves only when a write is executed. If the count of records alone could refuse a write, a
     // full session would be refused forever. So the write's own floor is checked too.
     const isFarAhead = sequence - write.floor >= RECORDS_MAX;
@@ -86,7 +82,7 @@ export class WriteClaims {
     if (session === undefined || session.owner !== write.owner) return false;
     if (session.isExpiredAt(this.#table.lastTs) || sequence < session.floor) return false;
     const claims = this.#claims.get(write.session) ?? this.#createClaims(write);
-    return sequence > Math.max(claims.highest, session.highest) || !this.#isKnown(claims, sequence);
+    return !this.#isKnown(claims, sequence);
   }
 
   /** Whether this leader has proposed a later write of the session. */
@@ -116,7 +112,9 @@ export class WriteClaims {
     return claims;
   }
 
-  #isKnown({ session, sequences }: Claims, sequence: number): boolean {
+  #isKnown({ session, sequences, highest }: Claims, sequence: number): boolean {
+    // Writes nearly always arrive in order, and a sequence above all earlier ones needs no search.
+    if (sequence > highest && sequence > session.highest) return false;
     return sequences.includes(sequence) || session.find(sequence) !== undefined;
   }
 
