@@ -1,4 +1,4 @@
-import { type Environment, KvsError, ManyFields, Mutex, sleep } from "@kvs/env";
+import { type Environment, KvsError, ManyFields, Mutex, assert, sleep } from "@kvs/env/internal";
 import { type RaftNode } from "@kvs/raft";
 import { type WalLogStore } from "@kvs/raft/wal";
 import { type Store } from "@kvs/txn";
@@ -131,6 +131,7 @@ export class DiskSpace extends ManyFields {
   /** Releases the space of a write that has succeeded or failed. */
   release(bytes: number): void {
     this.#pendingBytes -= bytes;
+    assert(this.#pendingBytes >= 0, "only reserved disk space is released");
     if (this.#releaseWaiters.length > 0)
       for (const resolve of this.#releaseWaiters.splice(0)) resolve();
   }

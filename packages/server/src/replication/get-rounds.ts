@@ -1,4 +1,4 @@
-import { type TurnBudget } from "@kvs/env";
+import { type TurnBudget, assert } from "@kvs/env/internal";
 import { type RawEntry } from "@kvs/protocol";
 
 type Found = RawEntry | undefined;
@@ -60,6 +60,7 @@ export class GetRounds {
   /** @param confirmed Resolves with a read index that was asked for in this turn, once the state has applied it. */
   add(confirmed: Promise<number>, get: Get): Promise<Found> {
     const round = this.#latest?.confirmed === confirmed ? this.#latest : this.#begin(confirmed);
+    assert(!round.isOver, "a get never joins a round that is over");
     return new Promise((resolve, reject) => void round.gets.push({ get, resolve, reject }));
   }
 

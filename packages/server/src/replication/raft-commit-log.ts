@@ -233,7 +233,9 @@ class Submission implements Submitter<CommandResult> {
     if (term !== this.#deps.term) return false; // it will be refused
     this.span?.end();
     if (!this.#listener.onCommitted(this.#timestamp)) return false;
-    this.#deps.machine.acknowledgedTs = this.#timestamp;
+    const { machine } = this.#deps;
+    assert(this.#timestamp > machine.acknowledgedTs, "puts are acknowledged in the log's order");
+    machine.acknowledgedTs = this.#timestamp;
     return true;
   }
 

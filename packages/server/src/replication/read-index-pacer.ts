@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "@kvs/env";
+import { type Clock, assert, sleep } from "@kvs/env/internal";
 
 /** About how many questions the leader gets in a millisecond, from all followers together. */
 const REQUESTS_PER_MS = 4;
@@ -41,6 +41,7 @@ export class ReadIndexPacer {
     } finally {
       this.#next = undefined;
     }
+    assert(this.#inFlight === undefined, "one ReadIndex request is in flight at a time");
     this.#sentMs = this.#clock.monotonicMs();
     this.#inFlight = this.#send().finally(() => (this.#inFlight = undefined));
     await this.#inFlight;

@@ -1,4 +1,4 @@
-import { type Environment, type Timer, TurnBudget, isKvsError } from "@kvs/env";
+import { type Environment, type Timer, TurnBudget, assert, isKvsError } from "@kvs/env/internal";
 import {
   DatabaseEngine,
   type EngineDependencies,
@@ -313,6 +313,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     } catch (error) {
       return this.#rejectWrite(error, engine);
     }
+    assert(engine !== undefined, "only the leader's engine evaluates a write");
     return answered.then(
       (answer) => {
         if (isProof(answer)) return answer;
@@ -389,6 +390,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     try {
       const index = await this.#catchUp();
       if (this.#deps.fence.isRaised) throw fencedError();
+      assert(this.#deps.node.appliedIndex >= index, "a read waits until its index is applied");
       if (asked.monotonicMs > this.#confirmed.monotonicMs) this.#confirmed = asked;
       return index;
     } catch (error) {

@@ -15,6 +15,7 @@ import {
   type Environment,
   KvsError,
   Mutex,
+  assert,
   ignoreFailure,
   isKvsError,
   readFullyAt,
@@ -182,6 +183,7 @@ export class StoreCondition {
   }
 
   #update(): void {
+    assert(!this.isStalled || this.damage !== undefined, "only damage stalls a node");
     const isWithdrawn = this.isQuarantined || this.isStalled;
     if (isWithdrawn && !this.isWithdrawn) this.withdrawalCount++;
     this.isWithdrawn = isWithdrawn;

@@ -143,6 +143,8 @@ export class StoreMachine
         if (!this.#state.condition.stall(error)) throw error;
       }
     }
+    const newestTs = commands.findLast(hasBatch)?.timestamp ?? 0;
+    assert(this.#state.store.publishedTs >= newestTs, "no batch of the log is left out");
     this.#applied = point;
     this.#mark(point);
     return results;
@@ -228,9 +230,8 @@ export class StoreMachine
   /** Applies the command at `at`, and perhaps some after it. Returns the index of the first that is left. */
   #applyFrom(commands: readonly Command[], at: number): number | Promise<number> {
     const command = commands[at]!;
-    const hasBatch = command.batch.length > 0;
-    const isNew = command.timestamp > this.#replayedTs && hasBatch;
-    if (hasBatch) this.#checkReplay(command.timestamp);
+    const isNew = command.timestamp > this.#replayedTs && hasBatch(command);
+    if (hasBatch(command)) this.#checkReplay(command.timestamp);
     const end = isNew ? this.#applyRun(commands, at) : at;
     if (end > at) return end;
     const applying = isNew ? this.#applyCommand(command) : undefined;
@@ -338,9 +339,14 @@ export class StoreMachine
 
   #mark(point: LogPoint): void {
     const timestamp = this.#state.store.publishedTs;
+    assert(timestamp >= (this.#marks.at(-1)?.timestamp ?? 0), "the store never goes back");
     if (this.#marks.length >= MARKS_MAX) this.#marks.pop();
     this.#marks.push({ timestamp, point });
   }
+}
+
+function hasBatch({ batch }: Command): boolean {
+  return batch.length > 0;
 }
 
 /**

@@ -20,7 +20,7 @@
  * 3. Writes without effect do not close each other, so a caller that polls adds nothing to the log.
  * 4. A write below the floor of its session has been answered, and is forgotten.
  */
-import { type Clock } from "@kvs/env";
+import { type Clock, assert } from "@kvs/env/internal";
 import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
 
 /** Stands for all keys. No lock key is empty. */
@@ -199,8 +199,10 @@ export class NoEffectWrites {
     const byKey = tracked.isRefused ? session.refused : session.others;
     for (const key of lockKeys) {
       const writesOfKey = byKey.get(key)!;
-      if (writesOfKey[0] === tracked) writesOfKey.shift(); // unlike `splice`, it need not move the others
-      else writesOfKey.splice(countBefore(writesOfKey, write.sequence), 1);
+      const at: number = writesOfKey[0] === tracked ? 0 : countBefore(writesOfKey, write.sequence);
+      assert(writesOfKey[at] === tracked, "the writes of a key are sorted by sequence");
+      if (at === 0) writesOfKey.shift(); // unlike `splice`, it need not move the others
+      else writesOfKey.splice(at, 1);
       if (writesOfKey.length === 0) byKey.delete(key);
     }
     const account = this.#accounts.get(write.owner)!;
