@@ -1,9 +1,9 @@
 import { closestName } from "@kvs/env/internal";
 import { serverError } from "../base/server-error.ts";
 
-/** The cluster that a node belongs to, as it is told when it starts. */
+/** The cluster that a node belongs to, as configured at its start. */
 export interface ClusterOptions {
-  /** Which of the nodes this one is. */
+  /** The name of this node in `nodes`. */
   readonly nodeName: string;
   /** If true, a single node takes `nodeName` even though its data directory has another name. Default: false. */
   readonly isRenamed?: boolean;
@@ -44,7 +44,7 @@ export function parseClusterNodes(text: string, nodeName: string | undefined): C
   return { nodeName: chooseName(nodes, nodeName), nodes };
 }
 
-/** Host and port as people write them. */
+/** Formats an address as `host:port`, with brackets around an IPv6 address. */
 export function addressOf(host: string, port: number): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }

@@ -2,11 +2,11 @@ import { type DocumentValue } from "@kvs/codec";
 import { type FollowedKey } from "@kvs/query/engine";
 
 /**
- * An in-memory copy of the rows of the cluster's database that have text keys. A row changes here just before it
- * changes in the store.
+ * An in-memory copy of the rows of the cluster's database that have string keys. A row changes here
+ * just before it changes in the store.
  *
- * The copy is fed by `KeyFollower`, which misses a batch that also writes a value with a time to live. A join writes
- * the member list in such a batch, so read the member list from the store, not from here.
+ * `KeyFollower` feeds the copy, and misses a batch that also writes a value with a time to live. A
+ * join writes the member list in such a batch, so read the member list from the store.
  */
 export class ClusterRows {
   #rows = new Map<string, DocumentValue | undefined>();

@@ -11,7 +11,7 @@ import { type Term } from "@kvs/raft";
 import { type Timestamp, takeHeadroom } from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
 
-/** The term in which a command was evaluated, and the version that it writes. */
+/** The term in which a command was evaluated, and the timestamp that becomes its version. */
 export interface CommandHead {
   readonly term: Term;
   readonly timestamp: Timestamp;
@@ -21,15 +21,16 @@ export interface CommandHead {
 export type CommandNumber = Pick<NumberedWrite, "session" | "sequence" | "floor">;
 
 /**
- * The content of an entry of the cluster's log: a batch that the leader has evaluated, and the number of the client's
- * write.
+ * The payload of an entry of the Raft log: a batch that the leader has evaluated, and the number of
+ * the client's write. `RaftCommitLog` encodes it, and `StoreMachine.apply` decodes it on each node.
  *
- *   command = 1 term timestamp batch                           of no session
- *           | 2 term timestamp session sequence distance batch   of a session
+ *   command = 1 term timestamp batch                             without a session
+ *           | 2 term timestamp session sequence distance batch   with a session
  *
- * The format takes one byte, and all other fields before the batch are varints. `distance` is the sequence minus the
- * session's floor. The batch is in the format of `@kvs/txn` (docs/formats/batch.md). A command with an empty batch
- * changes only the session table. Format: docs/formats/command.md.
+ * The format takes one byte, and the other fields before the batch are varints. `distance` is the
+ * sequence minus the session's floor. In format 1, `session`, `sequence` and `floor` decode as 0. A
+ * command with an empty batch opens a session, cancels a write, or is a barrier. Formats:
+ * docs/formats/command.md, docs/formats/batch.md.
  */
 export interface Command extends CommandHead, CommandNumber {
   /** A view of the command's bytes. */
@@ -42,7 +43,7 @@ const FORMAT_NUMBERED = 2;
 /** The most bytes that a command adds to its batch: the format and five varints. */
 export const COMMAND_HEAD_BYTES_MAX = 41;
 
-/** A batch that changes nothing. */
+/** The empty batch of a command that does not change the store. */
 export const NO_BATCH: Uint8Array = new Uint8Array(0);
 
 /**

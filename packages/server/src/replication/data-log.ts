@@ -124,7 +124,7 @@ export async function rotateLogKeys(
   await (await logKeys(environment, file, { encryption })).keys!.addKey();
   const log = await openLogStore(environment, file, { encryption });
   await log.close();
-  // The note names the end of the log, which has moved.
+  // The standalone note records the end of the log, which has moved.
   if (wasStandalone) await noteStandalone(environment, path, log.extent.end);
 }
 
@@ -164,10 +164,10 @@ export async function saveCommitIndex(groupLog: WalGroupLog, commitIndex: LogInd
 }
 
 /**
- * Drops the applied entries when a node closes that is the only member, so that its next start replays nothing. Members
- * of a larger cluster keep theirs for those who lag. If the disk is full or fails, the entries stay.
+ * Drops the applied entries when the only member closes, so that its next start replays nothing.
+ * Members of a larger cluster keep theirs for lagging followers. On a disk error, the entries stay.
  *
- * Call it after `saveCommitIndex`: a log begins at a committed entry.
+ * Call it after `saveCommitIndex`, because a log must begin at a committed entry.
  */
 export async function dropApplied(parts: {
   readonly environment: Environment;

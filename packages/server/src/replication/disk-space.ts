@@ -17,11 +17,11 @@ const REFRESH_MS = 250;
 /** Free space counts as plenty if it exceeds what the logs and the page file can grow by between two checks. */
 const PLENTY_BYTES: number = 512 << 20;
 const PLENTY_SEGMENTS = 8;
-/** Pause between two attempts to truncate the logs while writes are refused. */
+/** The pause between two attempts to truncate the logs while writes are refused. */
 const TRUNCATE_PAUSE_MS = 5000;
 /** How long a write waits for other writes or a truncation to free space: well below its caller's deadline. */
 const WAIT_MS = 2000;
-/** Pause between two transfers of leadership, which would otherwise circle when all disks are full. */
+/** The pause between two leadership transfers, which would go in circles if all disks were full. */
 const HAND_OVER_PAUSE_MS = 60_000;
 /**
  * Freeing the Raft log takes two truncations. A truncation stops at the point of the saved session table, and only then
@@ -36,7 +36,7 @@ export interface DiskSpaceDependencies {
   readonly path: string;
   readonly store: () => Store;
   readonly log: Pick<WalLogStore, "missingBytes" | "prune" | "segmentBytes">;
-  /** Absent while it is being opened. */
+  /** Returns the Raft node, or `undefined` while that is being opened. */
   readonly node: () => RaftNode | undefined;
   /** Hands leadership to another node, if there is one that could lead. */
   readonly handOver: () => Promise<void> | undefined;
@@ -107,7 +107,7 @@ export class DiskSpace extends ManyFields {
     return !this.#waiting.isHeld && this.#hasSpace(batch);
   }
 
-  /** Takes space without a check. Call it in the turn in which `canReserve` returned true. */
+  /** Reserves space until `release`. Call it in the turn in which `canReserve` returned true. */
   reserve(bytes: number): void {
     this.#pendingBytes += bytes;
     this.#recentBytes += bytes;
@@ -136,7 +136,9 @@ export class DiskSpace extends ManyFields {
       for (const resolve of this.#releaseWaiters.splice(0)) resolve();
   }
 
-  /** Whether there is space for entries from the leader. If not, they are dropped and the leader sends them again. */
+  /**
+   * Whether a follower has space for new entries. If not, it drops them, and the leader resends.
+   */
   hasSpaceForEntries(bytes: number): boolean {
     const { store, log } = this.#deps;
     if (store().isUpgradePending) return this.#refuseEntries();
@@ -197,7 +199,7 @@ export class DiskSpace extends ManyFields {
     return fits;
   }
 
-  /** Resolves when a write that is under way ends. */
+  /** Resolves when a write in flight releases its space. */
   #untilRelease(): Promise<void> {
     return new Promise((resolve) => void this.#releaseWaiters.push(resolve));
   }
@@ -228,7 +230,9 @@ export class DiskSpace extends ManyFields {
     return taken + this.#plentyBytes <= this.#freeBytes;
   }
 
-  /** Checks free space anew: the result of a check in progress may be out of date. */
+  /**
+   * Reads the free space again. A check that is already running may be stale, so it is not shared.
+   */
   #refresh(): Promise<void> {
     if (this.#refreshing === undefined) {
       this.#refreshing = this.#readFreeBytes().finally(() => (this.#refreshing = undefined));

@@ -10,15 +10,16 @@ import {
 import { TIMELINES_FILE } from "../timelines/timelines-file.ts";
 import { type NodeFile } from "./membership/node-file.ts";
 
-/** A folder that the administrator has renamed is not removed. */
+/** Matches the folders of evidence. A folder that the administrator has renamed is not removed. */
 const FOLDER_NAME = /^evidence-\d+$/;
 /** The evidence must leave this much free for the logs, and this share of the data's size for their growth. */
 const FREE_BYTES_MIN: number = 64 << 20;
 const FREE_SHARE_MIN = 1 / 4;
 
 /**
- * Moves the files of a closed store that a repair has replaced into a folder of their own, in place of earlier evidence.
- * The page file moves last, so a folder that a crash has left incomplete does not open as a store.
+ * Keeps a closed store that a repair has replaced as *evidence*, for later inspection. Its files
+ * move into their own folder, and earlier evidence is removed. The page file moves last, so a
+ * folder that a crash has left incomplete does not open as a store.
  *
  * @returns The folder, or `undefined` if the disk has too little room to keep the files.
  * @throws {KvsError} errors of the disk.

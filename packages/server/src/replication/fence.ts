@@ -34,7 +34,7 @@ export interface FenceDependencies {
   readonly history: () => History;
   /** The keys of the cluster's database that a batch writes. */
   readonly keysIn: (batch: Uint8Array) => readonly FollowedKey[] | undefined;
-  /** As `Fence.otherHistory`. */
+  /** The other site's timelines, as far as they are known when the node starts. */
   readonly otherHistory: History | undefined;
 }
 
@@ -72,7 +72,7 @@ export class Fence {
     return (this.row?.disks.length ?? 0) > 0 && !this.isSuperseded;
   }
 
-  /** Records the timelines that the other site reported in its latest answer. */
+  /** Records the timelines that the other site reported in its latest response. */
   set otherHistory(history: History) {
     this.#otherHistory = history;
     this.#update();

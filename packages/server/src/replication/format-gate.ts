@@ -25,17 +25,17 @@ export interface FormatGateDependencies {
 /**
  * Takes a cluster to the newest data format, once no member can run the previous release again. Each node raises its
  * own directory to the baseline when it starts, so only the step beyond the baseline has to wait. The leader begins it
- * by itself, and the questions and answers travel in Raft's heartbeats:
+ * by itself, and the formats travel in Raft's heartbeats and their responses:
  *
  *   leader                                             every other member
- *   all know the format? ◀─────────────────────────── answers: the newest format that it and its readers know
+ *   all know the format? ◀─────────────────────────── reports the newest format that it and its readers know
  *   raises node.json, then the page file's header
  *   heartbeats: the format of its data ──────────────▶ raises its own, likewise
- *   all have raised? ◀─────────────────────────────── answers: the format of its data
+ *   all have raised? ◀─────────────────────────────── reports the format of its data
  *   writes one entry into the log: the format is on
  *
  * 1. A program that does not know the format refuses a directory that was raised. So a member that has confirmed the
- *    raise cannot restart as an older release, and its answer stays true.
+ *    raise cannot restart as an older release, and its report stays true.
  * 2. The entry is written in the transaction that reads the member list. A node that joins later is checked as it
  *    joins.
  * 3. No step is undone. A crash or a change of leader in between is harmless: the next call continues.
@@ -45,19 +45,21 @@ export interface FormatGateDependencies {
  *    features on by this entry.
  */
 export class FormatGate {
-  /** Gives the running read replicas whose program does not know a format. They would stop following at it. */
+  /**
+   * Returns the running read replicas that do not know a format, and would stop following at it.
+   */
   oldReplicas: (format: number) => readonly { name: string; newestFormat: number }[] = () => [];
   readonly #deps: FormatGateDependencies;
   readonly #newest: number;
   readonly #enabling = new Mutex();
-  /** The format that the log has turned on, permanently. */
+  /** The newest format that this node has seen enabled in the log. It never decreases. */
   #enabled = FIRST_FORMAT;
   /**
    * The members that have not answered since some request first waited for them. Later requests count from that time.
    * Otherwise each queued request would wait a full `SILENT_MS`, one after the other.
    */
   readonly #silences = new Map<NodeId, Silence>();
-  /** The refusal that was logged last. It is not logged again, because a busy application meets it with every write. */
+  /** The last logged refusal. It is not logged again, because every write may run into it. */
   #lastLogged = "";
   #isClosed = false;
 
@@ -116,7 +118,7 @@ export class FormatGate {
     this.#isClosed = true;
   }
 
-  /** A raise would abort a backup that is running, and could stop the standby for which the cluster is fenced. */
+  /** False while a raise would abort a backup, or could stop the standby that the fence is for. */
   get #mayRaiseInBackground(): boolean {
     const { environment, fence, state } = this.#deps;
     return !isOnlyReading(environment) && !state.store.isBeingCopied && !fence.isRaised;
@@ -161,7 +163,7 @@ export class FormatGate {
     this.#reportFormats();
   }
 
-  /** The store's header is raised last, so its format is the one that this node confirms. */
+  /** Tells Raft this node's formats. The store's header is raised last, so its format counts. */
   #reportFormats(): void {
     const { node, state } = this.#deps;
     node.tellFormats({ newest: state.readers.commonFormat, current: state.store.format });

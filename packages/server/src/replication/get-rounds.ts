@@ -6,16 +6,17 @@ type Found = RawEntry | undefined;
 /** Reads a key, and returns a copy of its value that stays valid while the get waits. */
 export type Get = () => Found | Promise<Found>;
 
-/** The most gets that a round reads ahead. More would take longer than the heartbeats do, and so delay the answers. */
+/**
+ * The most gets that a round reads ahead. More would outlast the heartbeats, and delay responses.
+ */
 const AHEAD_GETS_MAX = 64;
 /** A round stops reading ahead once the values that it holds exceed this size. */
 const AHEAD_BYTES_MAX: number = 256 << 10;
 
 export interface GetRoundsDependencies {
   readonly budget: Pick<TurnBudget, "defer">;
-  /** The index that the state has applied; `undefined` while it lacks entries that are known to be committed. */
+  /** Returns the applied index, or `undefined` while some committed entries are not applied. */
   readonly currentIndex: () => number | undefined;
-  /** Translates what a get throws. */
   readonly translateError: (error: unknown) => unknown;
 }
 

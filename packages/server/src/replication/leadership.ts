@@ -6,13 +6,13 @@ import { type Fence } from "./fence.ts";
 import { RaftCommitLog, type RaftCommitLogDependencies } from "./raft-commit-log.ts";
 import { leaderChangedError } from "./replication-error.ts";
 
-/** Pause after a failed attempt to take over. */
+/** The pause after a failed attempt to open the leader's engine. */
 const RETRY_MS = 20;
 
 export interface LeadershipDependencies extends Omit<RaftCommitLogDependencies, "clock" | "term"> {
   readonly environment: Environment;
   readonly fence: Fence;
-  /** The parts of an engine on the current store. */
+  /** Returns the dependencies for an engine on the current store. */
   readonly engineParts: () => Promise<EngineDependencies>;
   /** Makes the first writes of a term, before anybody else gets the engine. */
   readonly prepare: (engine: DatabaseEngine) => Promise<void>;
@@ -20,7 +20,7 @@ export interface LeadershipDependencies extends Omit<RaftCommitLogDependencies, 
   readonly stall: (error: KvsError) => boolean;
 }
 
-/** The engine that evaluates writes and the commit log that proposes them, for the term that this node leads. */
+/** A term that this node leads. `engine` and `log` are set together, once the engine is open. */
 interface LeaderTerm {
   readonly term: Term;
   engine: DatabaseEngine | undefined;
@@ -28,12 +28,14 @@ interface LeaderTerm {
 }
 
 /**
- * Opens a new engine for writes in each term that this node leads. The engine opens once the term's first entry is
- * applied, so it sees every acknowledged write, and rebuilds the locks of prepared transactions. It closes with the
- * term, which ends its open transactions.
+ * Opens a new engine for writes in each term that this node leads, and gives it that term's
+ * `RaftCommitLog`. This is how a commit in `@kvs/txn` reaches Raft. The engine opens once the
+ * term's first entry is applied, so it sees every acknowledged write, and rebuilds the locks of
+ * prepared transactions. It closes when the term ends, which ends its open transactions.
  *
- * If the data cannot be opened for writes, the replica stops: such a leader could serve no client. If damage is the
- * cause, the node withdraws instead. A withdrawn node opens no engine, even while Raft needs it as the leader.
+ * If the store cannot be opened for writes, the replica stops, because such a leader could serve no
+ * client. If damage is the cause, the node withdraws instead. A withdrawn node opens no engine,
+ * even while Raft needs it as the leader.
  */
 export class Leadership {
   readonly #deps: LeadershipDependencies;
@@ -48,14 +50,14 @@ export class Leadership {
     deps.fence.onChange = () => this.#notify();
   }
 
-  /** The engine for writes; `undefined` while this node does not lead, or does not lead yet. */
+  /** The engine for writes. `undefined` unless this node leads and has finished opening it. */
   get engine(): DatabaseEngine | undefined {
     return this.#leading?.engine;
   }
 
   /**
-   * Whether a write would be taken now. The engine alone does not tell: it stays open while leadership is handed over,
-   * and until the end of the turn in which this node is deposed.
+   * Whether a write would be accepted now. An open engine does not prove that: it stays open during
+   * a leadership transfer, and until the end of the turn in which this node is deposed.
    */
   get takesWrites(): boolean {
     const { term, state } = this.#deps.node.core;
@@ -64,7 +66,9 @@ export class Leadership {
     return state.leading !== undefined && state.leading.transfer === undefined;
   }
 
-  /** Hands leadership over, if there is a node to take it. @throws {KvsError} as `RaftNode.transferLeadership`. */
+  /**
+   * Transfers leadership, if `to` is given. @throws {KvsError} as `RaftNode.transferLeadership`.
+   */
   async transfer(to: NodeId | undefined): Promise<void> {
     if (to === undefined) return;
     this.#notify();
@@ -79,7 +83,7 @@ export class Leadership {
     throw notLeader(isTakingOver ? undefined : this.#deps.leader());
   }
 
-  /** Call it when the role or term has changed. */
+  /** Opens or closes the engine to match Raft's role. Call it when the role or term has changed. */
   followRole(): void {
     const { node } = this.#deps;
     const { role } = node;
@@ -98,7 +102,7 @@ export class Leadership {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Resolves when this node evaluates writes. @throws what its replica stopped with. */
+  /** Waits until the engine for writes is open. Rejects if opening it has failed permanently. */
   async untilReady(): Promise<void> {
     if (this.engine !== undefined) return;
     const ready = Promise.withResolvers<void>();

@@ -26,7 +26,7 @@ import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./membership/roster.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
-/** As much as the store's own log holds between two checkpoints. */
+/** The default limit equals what the store's own log holds between two checkpoints. */
 const LOG_BYTES_MAX_DEFAULT: number = 256 << 20;
 /** The share of `logBytesMax` that is kept when the log is truncated for its length. */
 const KEPT_SHARE = 1 / 4;
@@ -46,7 +46,7 @@ export interface NodeCompactorDependencies {
   readonly book: MembershipStore;
   readonly logBytesMax: number | undefined;
   readonly backup: (LogReader & { holdsLongLog(): boolean }) | undefined;
-  /** What the node keeps for its followers. */
+  /** Keeps the entries that stream readers still need. */
   readonly hold: LogReader;
 }
 
@@ -68,7 +68,7 @@ export class NodeCompactor {
   readonly #idleLog: IdleLog;
   readonly #jobs = new Mutex();
   #marks: Mark[] = [];
-  /** The version of the latest request to compact that this node has seen; `undefined` before the first look. */
+  /** The version of the latest compaction request seen here. `undefined` before the first poll. */
   #requestVersion: number | undefined;
   #timer: Timer | undefined;
   #isClosed = false;

@@ -17,7 +17,7 @@ import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./sessions/write-claims.ts";
 
-/** Two clusters whose numbers of timelines differ, but by less than this, never give out the same session id. */
+/** Clusters whose timeline counts differ, but by less than this, never share a session id. */
 const SESSION_ID_STRIDE = 8;
 
 export interface RaftCommitLogDependencies {
@@ -28,18 +28,38 @@ export interface RaftCommitLogDependencies {
   readonly fence: Pick<Fence, "isRaised" | "admits">;
   /** The number of the cluster's timelines. */
   readonly timelineCount: () => number;
-  /** The term that this node leads, and whose first entry it has applied. */
+  /** The term that this node leads. The first entry of that term is already applied. */
   readonly term: Term;
   readonly leader: () => LeaderHint | undefined;
 }
 
 /**
- * Commits batches during one term of this leader: each becomes an entry of the cluster's log, and takes effect once a
- * majority has it. A numbered write becomes an entry at most once. While the fence is raised, batches fail with `NOT_LEADER`;
- * commands without a batch pass, so that a client still learns the outcome of its earlier writes.
+ * The commit log of a leader, for one term. `@kvs/txn` knows it only as a `ReplicatedCommitLog`,
+ * and `@kvs/raft` calls back only through `Submitter` and `StateMachine`, so neither layer imports
+ * the server. A batch from the commit pipeline takes these steps:
  *
- * Every method throws, and a commit fails with, {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN` (retryable): nothing happened;
- * `RAFT_UNDECIDED` (outcome unknown).
+ * 1. `append` or `appendBlind` reserves disk space. `#submit` assigns the timestamp, claims the
+ *    write's number (sessions/write-claims.ts), and passes a command (command.ts) to
+ *    `RaftNode.submitFor`.
+ * 2. In `RaftNode.turn`, the leader sends the entry to the followers. On each node, Raft's
+ *    `LogFlusher` syncs it to the Raft log. The entry is committed once a majority of the voters
+ *    has synced it.
+ * 3. On the leader and on each follower, Raft's `Applier` passes committed entries to
+ *    `StoreMachine.apply` (store-machine.ts), which writes them to the store and the session table.
+ *
+ * The outcome returns on the leader alone. Raft calls the commit's `Submission`, which calls the
+ * pipeline's `CommitListener`, which settles the promise that `ReplicaAccess.write` waits for:
+ *
+ *   when              Submission   CommitListener   the pipeline then
+ *   proposed (1)                   onProposed       lets the next writer of the keys begin
+ *   committed (2)     committed    onCommitted      may acknowledge a put from `appendBlind` early
+ *   applied (3)       resolve      onPublished      unlocks, and returns the version
+ *   refused or lost   reject       onFailed         unlocks, and throws
+ *
+ * While the fence is raised, batches fail with `NOT_LEADER`. Commands without a batch still pass,
+ * so that a client can learn the outcome of its earlier writes. Proposals also fail with
+ * `NOT_LEADER`, `OVERLOADED` or `SHUTTING_DOWN` (retryable, no effect), or with `RAFT_UNDECIDED`
+ * (outcome unknown).
  */
 export class RaftCommitLog implements ReplicatedCommitLog {
   readonly appliesBeforeSync = false;
@@ -53,7 +73,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
    * because values expire by this time.
    */
   readonly #hybridClock: HybridClock;
-  /** Settles when all proposals so far are decided. The next proposal clears it. */
+  /** The latest barrier of `untilDecided`. A later write or cancellation clears it. */
   #barrier: Promise<unknown> | undefined;
 
   constructor(deps: RaftCommitLogDependencies) {
@@ -76,7 +96,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     return this.#hybridClock.nowMs();
   }
 
-  /** A commit fails also with `DISK_FULL` (retryable, nothing happened), and a numbered one as `WriteClaims.claim` throws. */
+  /** The commit may also fail with `DISK_FULL`, or with the errors of `WriteClaims.claim`. */
   append(commit: Commit): void {
     const { diskSpace } = this.#deps;
     if (diskSpace.canReserve(commit.batch)) {
@@ -115,7 +135,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     return undefined;
   }
 
-  /** Proposes a commit as a command of the Raft log. The caller has taken disk space for it. */
+  /** Proposes a commit as a command of the Raft log. The caller has reserved disk space for it. */
   #submit(commit: Commit): void {
     const { node, term, diskSpace, fence } = this.#deps;
     const { batch, number, dependency, listener } = commit;
@@ -145,10 +165,10 @@ export class RaftCommitLog implements ReplicatedCommitLog {
    * Begins a session, and returns its id, which is a timestamp.
    *
    * An old primary and the standby that replaces it may each open a session in the same millisecond, and clients later
-   * move from one to the other. If the two ids were equal, one client's write would be taken for a repetition of
+   * move from one to the other. If the two ids were equal, one client's write would be taken for a retry of
    * another's. So a cluster uses only timestamps that equal its number of timelines, modulo `SESSION_ID_STRIDE`.
    *
-   * @param owner As `storedOwner` gives it.
+   * @param owner The result of `storedOwner`.
    */
   async openSession(owner?: number): Promise<number> {
     const count = this.#deps.timelineCount();
@@ -160,7 +180,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     return timestamp;
   }
 
-  /** Prevents any further copy of a write from being executed, which makes its outcome final. */
+  /** Cancels a write: no further copy of it can take effect. A copy that was proposed still may. */
   async cancel(write: NumberedWrite): Promise<void> {
     const timestamp = this.#nextTimestamp();
     this.claims.cancel(write, timestamp);
@@ -168,7 +188,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     await this.#proposeEmpty(timestamp, write);
   }
 
-  /** Closes a write in the background. If Raft refuses the command, the next write of the session closes it instead. */
+  /** If Raft refuses the cancellation, it is tried again before the session's next write. */
   #cancelInBackground(write: NumberedWrite): void {
     this.cancel(write).catch((error: unknown) => {
       if (!isKvsError(error)) throw error;
@@ -178,7 +198,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     });
   }
 
-  /** Waits until all earlier proposals are decided. */
+  /** Waits until all earlier proposals are applied or dropped, by committing an empty command. */
   async untilDecided(): Promise<void> {
     this.#barrier ??= this.#proposeEmpty(this.#nextTimestamp());
     await this.#barrier;
@@ -190,6 +210,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     return this.#hybridClock.next();
   }
 
+  /** Proposes a command without a batch, and waits until it is applied. */
   async #proposeEmpty(timestamp: Timestamp, number?: CommandNumber): Promise<void> {
     const { node, term, leader } = this.#deps;
     const command = this.#encoder.encode({ term, timestamp }, NO_BATCH, number);
@@ -201,10 +222,12 @@ export class RaftCommitLog implements ReplicatedCommitLog {
   }
 }
 
-/** One batch from its proposal until it is decided. */
+/**
+ * Passes Raft's callbacks for one command on to the commit's listener, as `RaftCommitLog` shows.
+ */
 class Submission implements Submitter<CommandResult> {
   readonly link: CommitDependency | undefined;
-  /** Lasts until this leader knows that a majority has the batch. */
+  /** The span ends when this leader knows that a majority has the batch. */
   readonly span: Span | undefined;
   readonly #deps: RaftCommitLogDependencies;
   readonly #claims: WriteClaims;
@@ -230,7 +253,7 @@ class Submission implements Submitter<CommandResult> {
   }
 
   committed(term: Term): boolean {
-    if (term !== this.#deps.term) return false; // it will be refused
+    if (term !== this.#deps.term) return false; // `StoreMachine` will refuse it
     this.span?.end();
     if (!this.#listener.onCommitted(this.#timestamp)) return false;
     const { machine } = this.#deps;
@@ -248,7 +271,7 @@ class Submission implements Submitter<CommandResult> {
     this.#listener.onPublished(this.#timestamp);
   }
 
-  /** If the write certainly had no effect, its claim is released, so that the client can repeat it. */
+  /** If the write certainly had no effect, its claim is released, so the client can retry it. */
   reject(error: unknown): void {
     const { diskSpace, leader } = this.#deps;
     this.span?.end(error);

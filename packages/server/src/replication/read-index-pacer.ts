@@ -1,24 +1,25 @@
 import { type Clock, assert, sleep } from "@kvs/env/internal";
 
-/** About how many questions the leader gets in a millisecond, from all followers together. */
+/** About how many ReadIndex requests the leader gets per millisecond, from all followers. */
 const REQUESTS_PER_MS = 4;
 
 /**
- * Paces a follower's requests to its leader for a read index, here called questions. If each node asked once in every
- * turn, the leader's work would grow with the reads of all nodes. So reads share questions:
+ * Paces a follower's ReadIndex requests to its leader. If each node sent one in every turn, the
+ * leader's work would grow with the reads of all nodes. So reads share requests:
  *
- * 1. A read relies only on a question that was asked after the read arrived. That keeps the read linearizable.
- * 2. One question is open at a time, and the more followers there are, the longer each waits between two.
- * 3. If the open question fails, the reads that wait for the next one fail too, so that their clients turn to another
- *    node without further delay.
+ * 1. A read relies only on a request that was sent after the read arrived, which keeps it
+ *    linearizable.
+ * 2. One request is in flight at a time. The more followers there are, the longer each one pauses.
+ * 3. If the request in flight fails, the reads that wait for the next one fail too, so that their
+ *    clients turn to another node without further delay.
  *
- * Among a hundred busy nodes, a read waits up to 24 ms for its question. Leases for followers would spare the question, but
- * they trust clocks, and every write would have to wait for every holder of a lease.
+ * Among a hundred busy nodes, a read waits up to 24 ms for its request. Leases for followers would
+ * need no request, but they trust clocks, and every write would wait for every holder of a lease.
  */
 export class ReadIndexPacer {
   readonly #clock: Clock;
   readonly #send: () => Promise<unknown>;
-  /** The question that is not asked yet. */
+  /** The request that has not been sent yet, which new reads join. */
   #next: Promise<void> | undefined;
   #inFlight: Promise<unknown> | undefined;
   #sentMs = -Infinity;
@@ -28,7 +29,7 @@ export class ReadIndexPacer {
     this.#send = send;
   }
 
-  /** Resolves when the next question is answered. */
+  /** Resolves when the next request, which is sent after this call, has succeeded. */
   join(followerCount: number): Promise<void> {
     return (this.#next ??= this.#sendNext(Math.floor(followerCount / REQUESTS_PER_MS)));
   }

@@ -34,7 +34,7 @@ export class ReaderFormats {
     this.#untilMs = this.#environment.clock.monotonicMs() + REMEMBERED_MS;
   }
 
-  /** A reader that does not know the store's present format has stopped already. */
+  /** Whether a reader holds back a raise. One below the store's format has already stopped. */
   #holdsBack(format: number): boolean {
     return format >= this.#storeFormat() && format < newestFormat(this.#environment.hooks);
   }

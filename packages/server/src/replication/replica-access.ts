@@ -41,8 +41,8 @@ import { type Timelines } from "./timelines.ts";
  */
 const CATCH_UP_MS = 2000;
 /**
- * How often a node checks the freshness of its data unasked, so that it can still answer reads with bounded staleness
- * just after it is cut off.
+ * How often a node asks for a read index in the background, so that it can still serve reads with
+ * bounded staleness just after it is cut off.
  */
 const CONTACT_MS = 1000;
 /** A member is ready while its data are this fresh. Read replicas have the same limit. */
@@ -58,18 +58,20 @@ export interface ReplicaAccessDependencies {
   readonly state: ReplicaState;
   readonly roster: Roster;
   readonly timelines: Timelines;
-  /** While it is raised, another site may have newer data, so nothing is confirmed. */
+  /** While the fence is raised, another site may have newer data, so `confirm` fails. */
   readonly fence: Fence;
   /** Compacts the node's files, not only those of its store. */
   readonly compact: NonNullable<EngineDependencies["compact"]>;
   readonly acrossPeers?: EngineDependencies["acrossPeers"];
-  /** Is open once the node is a member. Until then the node's empty store says nothing about the cluster's data. */
+  /** Opens once the node is a member. Until then its empty store says nothing about the cluster. */
   readonly gate: Pick<PeerGate, "isOpen">;
 }
 
 /**
- * Gives databases access to this node's replica: an engine for reads on every node, an engine for writes on the leader,
- * and proof that what they read is fresh enough.
+ * Gives databases access to this node's replica: an engine for reads on every node, and an engine
+ * for writes on the leader. Reads `confirm` that the data is fresh enough, with Raft's ReadIndex:
+ * the leader checks with a majority that it still leads, and the node applies the log up to the
+ * leader's commit index.
  */
 export class ReplicaAccess implements LocalReplica, Replica {
   readonly leadership: Leadership;
@@ -83,9 +85,9 @@ export class ReplicaAccess implements LocalReplica, Replica {
   readonly #pacer: ReadIndexPacer;
   readonly #gets: GetRounds;
   #confirming: Promise<number> | undefined;
-  /** The replica has every write that was acknowledged before this time. */
+  /** When the latest successful ReadIndex was sent. All writes acknowledged by then are applied. */
   #confirmed = { monotonicMs: -Infinity, wallMs: -Infinity };
-  /** Callbacks that reject the waiting reads, unless this node leads. */
+  /** One callback per waiting ReadIndex. It rejects with `NOT_LEADER`, unless this node leads. */
   readonly #redirects = new Set<() => void>();
   #isRetired = false;
   #contactTimer: Timer | undefined;
@@ -133,7 +135,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return new ReplicaAccess(deps, await openReader(deps));
   }
 
-  /** For reads: the leader's engine, or the one that only reads. */
+  /** The engine for writes on the leader, and the read-only engine on other nodes. */
   get engine(): DatabaseEngine {
     return this.leadership.engine ?? this.#reader;
   }
@@ -143,7 +145,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return this.#deps.state.store.publishedTs;
   }
 
-  /** The version that a client must demand of later reads, so that they see all that it has learnt here. */
+  /** The version that responses report. A read that demands it also sees unapplied puts. */
   get reportedVersion(): Timestamp {
     return Math.max(this.version, this.#deps.machine.acknowledgedTs);
   }
@@ -188,12 +190,13 @@ export class ReplicaAccess implements LocalReplica, Replica {
   }
 
   /**
-   * Whether what this node has is new enough for a read, without asking anybody.
+   * Whether this node's data is fresh enough for a read, without asking another node.
    *
-   * The age of the data counts from the moment when this node asked for its latest confirmed read index. The arrival of a
-   * heartbeat would prove nothing, because it may have been delayed, and the leader's time would need clocks that agree.
+   * The age of the data counts from the moment when this node asked for its latest confirmed read
+   * index. The arrival of a heartbeat would prove nothing, because it may have been delayed, and
+   * the leader's time would need clocks that agree.
    *
-   * @param freshness `undefined`: the read is linearizable.
+   * @param freshness `undefined` for a linearizable read.
    */
   isFresh(freshness: Freshness | undefined): boolean {
     if (!this.#deps.gate.isOpen) return false;
@@ -209,8 +212,8 @@ export class ReplicaAccess implements LocalReplica, Replica {
   }
 
   /**
-   * Waits until the state here is new enough for a read: if need be, as new as all that was acknowledged
-   * when this was called.
+   * Waits until this node's data is fresh enough for a read. Unless `isFresh` already holds, the
+   * data then has every write that was acknowledged before this call.
    *
    * @throws {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN` (retryable).
    */
@@ -244,7 +247,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return this.isFresh(READY);
   }
 
-  /** @returns The read index. */
+  /** Confirms with a majority that this node still leads, and returns the read index. */
   #confirmAsLeader(): Promise<number> {
     if (this.#confirming === undefined) {
       this.#confirming = this.#readIndex();
@@ -283,7 +286,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
       : this.readWithLease(freshness, get);
   }
 
-  /** Reads from the engine once it is new enough. @throws {KvsError} as `confirm`, and `body`. */
+  /** Runs `body` once the data is fresh enough. @throws {KvsError} as `confirm`, and `body`. */
   async read<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T> {
     await this.confirm(freshness);
     try {
@@ -295,11 +298,12 @@ export class ReplicaAccess implements LocalReplica, Replica {
   }
 
   /**
-   * Executes a write on the leader. A write that changes nothing amounts to a read, so its answer counts only after the
-   * node has confirmed that it still leads.
+   * Executes a write on the leader, and returns its result. A committed write proves that this node
+   * led. A write that changes nothing amounts to a read, so its result or final error is returned
+   * only after the node has confirmed that it still leads.
    *
-   * @param body Uses `engine` in the turn in which it is called.
-   * @param write Its number, if it may be asked for again.
+   * @param body Evaluates and commits the write. It must use `engine` in the turn of its call.
+   * @param write The write's number, if the client may retry it.
    */
   write<T>(body: () => Promise<T>, rules: ResultRules<T>, write?: NumberedWrite): Promise<T> {
     const { isProof, recall } = rules;
@@ -318,8 +322,9 @@ export class ReplicaAccess implements LocalReplica, Replica {
       (answer) => {
         if (isProof(answer)) return answer;
         if (write !== undefined) log.noEffectWrites.end(write);
-        // A request without `recall` may have taken effect even though its answer proves nothing. So it does not fail
-        // when another node leads, because the client would then repeat it there.
+        // A request without `recall` may have taken effect even though its result proves nothing.
+        // So it must not fail when another node leads, because the client would then retry it
+        // there.
         return (recall ? this.#confirmLeading(engine) : this.confirm()).then(() => answer);
       },
       (error: unknown) =>
@@ -339,7 +344,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     for (const redirect of this.#redirects) redirect();
   }
 
-  /** Translates an error for the client. */
+  /** Translates an error for the client, and records any damage to the store that it reveals. */
   translateError(error: unknown): unknown {
     this.condition.noteDamage(error);
     return toClientError(error, this.#leaderHint);
@@ -376,7 +381,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
       const asked = needsContact ? this.#readIndex() : Promise.resolve();
       void asked
         .catch((error: unknown) => {
-          if (!isKvsError(error)) throw error; // else nobody leads, or this node is cut off
+          if (!isKvsError(error)) throw error; // otherwise nobody leads, or this node is cut off
         })
         .then(() => {
           if (!this.#isRetired) this.#keepContact();
@@ -398,10 +403,10 @@ export class ReplicaAccess implements LocalReplica, Replica {
     }
   }
 
-  /** Waits until the state has what is committed now. @throws {KvsError} as `confirm`. */
+  /** Waits until all that is committed now is applied here, and returns the read index. */
   #catchUp(): Promise<number> {
     const { environment, node, roster, machine } = this.#deps;
-    // Raft would keep each question until the repair is over.
+    // Raft would hold each ReadIndex request until the repair is over.
     if (machine.isAwaitingRepair) return Promise.reject(this.withdrawnError());
     const { promise, resolve, reject } = Promise.withResolvers<number>();
     const redirect = (): void => {
@@ -433,7 +438,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
   /**
    * Confirms that this node still leads with the same engine. `confirm` alone is not enough. Say this node is deposed
    * without knowing it, and evaluates a conditional write against stale data. It then becomes a follower and catches
-   * up, so `confirm` succeeds, but the answer is still based on the stale data.
+   * up, so `confirm` succeeds, but the result is still based on the stale data.
    */
   async #confirmLeading(engine: DatabaseEngine | undefined): Promise<void> {
     await this.confirm();
@@ -452,7 +457,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
 type EngineSource = Pick<ReplicaAccessDependencies, "environment" | "state"> &
   Partial<Pick<ReplicaAccessDependencies, "compact">>;
 
-/** An engine that only reads the current store. */
+/** Opens a read-only engine on the current store. */
 export async function openReader(deps: EngineSource): Promise<DatabaseEngine> {
   const { preparedTree: _prepared, ...engineParts } = await partsOf(deps);
   return DatabaseEngine.open(deps.environment, { ...engineParts, isReadOnly: true });

@@ -39,7 +39,7 @@ export interface ReplicaStateDependencies {
   readonly environment: Environment;
   /** How to open the store, wherever it is. */
   readonly options: Omit<StoreOptions, "path" | "isReplicated">;
-  /** Says in which directory the store is. */
+  /** The file `node.json`, which names the store's directory. */
   readonly file: NodeFile;
   readonly copy?: StoreCopy | undefined;
 }
@@ -51,13 +51,13 @@ export interface StoreCopy {
    * called.
    */
   load(store: Store): Promise<() => void>;
-  /** Takes a batch before anybody can read it in the store. */
+  /** Applies a batch to the copy. Call it before the store applies the batch. */
   follow(batch: Uint8Array): void;
 }
 
 interface ReplaceOptions {
   readonly timelinesNote?: TimelinesNote | undefined;
-  /** Whether the old store is kept, if there is room. */
+  /** Whether the old store is kept for inspection (evidence.ts), if there is room. */
   readonly keepsEvidence?: boolean;
   readonly accepts?: (store: Store) => boolean;
 }
@@ -78,8 +78,8 @@ export class ReplicaState {
   readonly condition: StoreCondition;
   readonly readers: ReaderFormats;
   /**
-   * Is called when damage has kept the node from making a snapshot for the first, second, fourth, eighth time and so on.
-   * Two damaged voters would otherwise hand leadership to each other after every attempt.
+   * Called after the first, second, fourth, eighth and so on snapshot that failed on damage. If it
+   * were called every time, two damaged voters would keep handing leadership to each other.
    */
   onDamagedSnapshot: (() => void) | undefined;
   /** The bytes of all copies that `replace` has read so far. */
@@ -189,7 +189,7 @@ export class ReplicaState {
     return this.#notingDamage(this.#store.hotCopy({ bytesPerSecond: SNAPSHOT_BYTES_PER_SECOND }));
   }
 
-  /** Raft stops a replica whose snapshot fails for good, so damage becomes a retryable error. */
+  /** Makes damage a retryable error, because any other error of a snapshot stops the Raft node. */
   async *#notingDamage(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
     try {
       yield* chunks;
@@ -286,7 +286,7 @@ export class ReplicaState {
     await removeStore(environment, file.pathOf(file.nextStateName()));
   }
 
-  /** The new store is in use by now, and the next start removes what is left of the old one. */
+  /** A warning is enough: the new store is in use, and the next start removes the old one. */
   #warnOfOldStore(error: unknown): undefined {
     if (!isKvsError(error)) throw error;
     const message = "could not cleanly close or remove the replaced store";

@@ -7,8 +7,9 @@ import { type ResultRules } from "./sessions/execute-retry.ts";
 import { type StoreCondition } from "./store-condition.ts";
 
 /**
- * What databases and accounts need from a node's copy of the data. `ReplicaAccess` implements it for a member of the
- * Raft group, and documents each method. `StreamReaderReplica` implements it for a stream reader, and refuses all writes.
+ * What databases and accounts need from a node's copy of the data. `ReplicaAccess` implements it
+ * for a member of the Raft group, and documents each member. `StreamReaderReplica` implements it
+ * for a stream reader, and rejects all writes.
  */
 export interface Replica {
   readonly engine: DatabaseEngine;

@@ -28,7 +28,7 @@ import { type StoreCopy } from "./replica-state.ts";
 /** The node that has the accounts. */
 export interface AccountHolder {
   readonly nodeId: NodeId;
-  /** Whether it joined an existing cluster. */
+  /** Whether the node joined an existing cluster. */
   readonly isInvited: boolean;
   /** A witness has no data, and so knows no accounts. */
   readonly isWitness: boolean;
@@ -40,7 +40,7 @@ export interface AccountHolder {
  *   leader: evaluates a change against its view ──▶ the cluster's log ──▶ every node: view, then store
  *
  * 1. The in-memory view takes each batch before the store does, and takes the rows of a snapshot before readers see
- *    that snapshot. So the view is never older than the data, and on the leader it has every change that was answered.
+ *    that snapshot. So the view is never older than the data, and on the leader it has every acknowledged change.
  * 2. One change is evaluated at a time, after the one before it was applied or has failed.
  */
 export class ReplicatedAccounts implements Accounts, StoreCopy {
@@ -68,7 +68,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     this.#holder = holder;
   }
 
-  /** Call it once, before any client connects. */
+  /** Sets the replica through which accounts are changed. Call it once, before clients connect. */
   attachReplica(replica: Replica): void {
     this.#replica = replica;
   }

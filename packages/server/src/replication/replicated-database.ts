@@ -44,7 +44,7 @@ export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplic
       clock,
       random,
       executor: executorOf?.(local, turns) ?? new ReplicatedExecutor(replica, local, turns),
-      close: () => Promise.resolve(), // the replica serves others, too
+      close: () => Promise.resolve(), // other databases share the replica
     });
     this.#replica = replica;
   }

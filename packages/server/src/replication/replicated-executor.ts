@@ -37,23 +37,32 @@ import { type Replica } from "./replica.ts";
 import { toClientError } from "./replication-error.ts";
 
 /**
- * A follower cannot know of commits that have a timestamp but are not decided yet. So unless it has a later commit, it
- * serves a read at a moment only once that moment is this far in the past.
+ * A follower cannot know of commits that have a timestamp but are not decided yet. Unless it has a
+ * later commit, it serves a read `at` a time only once that time is this far in the past.
  */
 const UNDECIDED_MS = 500;
 
 /**
- * Answers requests to a cluster's database on one of its nodes.
+ * Executes the requests to one database on a node of a cluster. A put takes these steps:
  *
- * 1. Reads are linearizable, on every node: each sees all that was acknowledged before it began, unless its context
- *    allows older data.
- * 2. Only the leader executes writes and transactions. Other nodes refuse them with `NOT_LEADER`.
- * 3. The answer of a write that changed nothing, such as a version mismatch, is as fresh as a read.
- * 4. A write with a number is executed once, however often it is asked for.
- * 5. A put may be answered before it is applied. So everything that reads keys without locking them first waits until
- *    such puts are applied: reads, the begin of a transaction, and requests whose format has `seesAllKeys`.
- * 6. A withdrawn node answers only requests about itself. A read that has waited, such as a poll for changes or the step
- *    of a cursor, is checked again before its answer leaves.
+ * 1. `#put` calls `ReplicaAccess.write` (replica-access.ts), which requires that this node leads,
+ *    and hands a client's retry to `executeRetry` (sessions/execute-retry.ts).
+ * 2. The leader's engine evaluates it: `RowExecutor.put` and `KeyRows.put` of `@kvs/query`, then
+ *    `CommitPipeline.write`, or its fast path `writeBlind`, of `@kvs/txn`.
+ * 3. The pipeline appends the batch to the commit log that `Leadership` gave the engine. That call
+ *    leads back to this folder: continue at the header of raft-commit-log.ts.
+ *
+ * Invariants:
+ *
+ * 1. Reads are linearizable on every node: a read sees all writes that were acknowledged before it
+ *    began, unless its context allows stale data.
+ * 2. Only the leader executes writes and transactions. Other nodes reject them with `NOT_LEADER`.
+ * 3. The result of a write that changed nothing, such as a version mismatch, is as fresh as a read.
+ * 4. A numbered write is executed at most once, however often the client retries it.
+ * 5. A put may be acknowledged before it is applied. Whatever reads keys without locking them first
+ *    waits for such puts: reads, `begin`, and requests whose format has `seesAllKeys`.
+ * 6. A withdrawn node (store-condition.ts) serves only requests about itself. A read that has
+ *    waited, such as a poll for changes or a cursor's step, is checked again before it responds.
  */
 export class ReplicatedExecutor implements DatabaseExecutor {
   readonly #replica: Replica;
@@ -61,9 +70,9 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   readonly #turns: Pick<TurnBudget, "owner">;
 
   /**
-   * @param local The database in this node's engine, as it is now.
-   * @param turns A get that has waited for the cluster restores `turns.owner` before it reads. Other reads do that
-   *   through `onResume`.
+   * @param local Returns the database in this node's current engine, which changes with the term.
+   * @param turns A get that has waited for the cluster restores `turns.owner` before it reads.
+   *   Other reads do that through `onResume`.
    */
   constructor(
     replica: Replica,
@@ -96,7 +105,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     return this.#getLater(request, context) as Promise<AnswerTo<R>>;
   }
 
-  /** Reads of the transaction see all that was acknowledged before this was called. */
+  /** Begins a transaction, whose reads see all writes that were acknowledged before this call. */
   async begin(options: TransactionOptions): Promise<TransactionExecutor> {
     const replica = this.#replica;
     requireServing(replica);
@@ -107,8 +116,8 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       return this.#local().begin(options);
     });
     try {
-      // Wait for puts that were answered early while this call waited. No put is answered early while a transaction is
-      // open.
+      // Wait for puts that were acknowledged early while this call waited. No put is acknowledged
+      // early while a transaction is open.
       if (replica.hasUnappliedAcks) await replica.confirm();
     } catch (error) {
       await transaction.execute({ type: "rollback" }, {});
@@ -117,7 +126,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     return transaction;
   }
 
-  /** The store may close under a read, or be replaced by a snapshot. */
+  /** Translates a read's error. The store may close under a read, or be replaced by a snapshot. */
   readonly #rethrow = (error: unknown): never => {
     throw this.#replica.translateError(error);
   };
@@ -165,7 +174,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     return read.then((names) => (names as string[]).filter((name) => name !== CLUSTER_DATABASE));
   }
 
-  /** A node answers this even if it is behind, or cannot apply what it has acknowledged. */
+  /** A node serves `stats` even if it lags, or cannot apply what it has acknowledged. */
   async #stats(localStats: Promise<Answers["stats"]>): Promise<Answers["stats"]> {
     return { ...(await localStats), version: this.#replica.reportedVersion };
   }
@@ -180,7 +189,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     });
   }
 
-  /** A faster form of `#write` for puts, whose answer is always their version. */
+  /** A faster form of `#write` for puts, whose result is always their version. */
   #put(request: RequestOf<"put">, context: RequestContext): Promise<Timestamp> {
     const evaluate = (): Promise<Timestamp> =>
       this.#local().execute(request, context) as Promise<Timestamp>;
@@ -196,13 +205,13 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   }
 }
 
-/** Whether a withdrawn node rejects a request. It opens a cursor, whose first step then fails. */
+/** Whether a withdrawn node rejects a request at once. A cursor fails at its first step instead. */
 function isRefusedAtOnce({ type }: DataRequest): boolean {
   const { isOfNode, answer } = REQUEST_FORMATS[type];
   return isOfNode !== true && answer.type !== "batches";
 }
 
-/** @param withdrawalCount As it was when the read began. @throws {KvsError} `NOT_LEADER` (rule 6). */
+/** Throws `NOT_LEADER` if the node is withdrawn, or was since the read began (invariant 6). */
 function requireServing(
   replica: Replica,
   withdrawalCount: number = replica.condition.withdrawalCount,
@@ -233,7 +242,7 @@ function copyOf(found: RawEntry | undefined): RawEntry | undefined {
   return found && { ...found, value: copies.copy(found.value, 0, found.value.length) };
 }
 
-/** A long answer that begins once this node is new enough. */
+/** A cursor that opens at its first step, once the data on this node is fresh enough. */
 class ReplicatedBatches<T> implements Batches<T> {
   readonly #replica: Replica;
   readonly #freshness: Freshness | undefined;
@@ -275,9 +284,9 @@ class ReplicatedBatches<T> implements Batches<T> {
 }
 
 /**
- * How to interpret the answers of a write.
+ * Returns the `ResultRules` of a write, from its row in the request table.
  *
- * @param readStored Asks the database for the answer of the write that took effect under a version.
+ * @param readStored Reads the stored result of the write that took effect at a version.
  */
 export function resultRulesOf(
   request: DataRequest,
@@ -303,8 +312,8 @@ async function readStoredResult(readStored: Recall<unknown>, version: Timestamp)
 }
 
 /**
- * Adjusts an error that occurred while reading the stored answer of a write. The write took effect, so a final error
- * must not have the outcome `none`. A retryable error stays as it is, because the client asks again.
+ * Adjusts an error from reading a write's stored result. The write took effect, so a final error
+ * must not have the outcome `none`. A retryable error is unchanged, because the client retries.
  */
 function withAppliedOutcome(error: unknown): unknown {
   const translated = toClientError(error, undefined);
@@ -317,12 +326,14 @@ function withAppliedOutcome(error: unknown): unknown {
 
 const PUT_RULES: ResultRules<Timestamp> = { isProof: () => true, recall: (version) => version };
 
-/** Answers that say nothing of what was committed. */
+/**
+ * The rules for a request without `onRepeat`: its result neither proves a commit nor is rebuilt.
+ */
 const UNNUMBERED_RULES = { isProof: () => false, recall: undefined };
 
 const ID = new MemberNames(new Set(["_id"]));
 
-/** A client that repeats an insert must have assigned the ids itself. @throws {KvsError} `SERVER_NO_ID`. */
+/** Returns the id that the client gave an inserted document. @throws {KvsError} `SERVER_NO_ID`. */
 function idOf(document: object | Encoded): DocumentValue {
   const walk = document instanceof Encoded ? new MemberWalk(document.bytes, ID) : undefined;
   if (walk?.find() === "found") return walk.exactValue();
@@ -333,8 +344,8 @@ function idOf(document: object | Encoded): DocumentValue {
 }
 
 /**
- * Waits until this node has all commits up to a moment. Commits are applied in the order of their timestamps, so a node that
- * has a later one is ready. Any other asks the leader, whatever staleness the read allows.
+ * Waits until this node has all commits up to `at`. Commits are applied in timestamp order, so a
+ * node with a later commit is ready. Any other asks the leader, whatever staleness the read allows.
  *
  * @throws {KvsError} `HISTORY_OFF`, `MOMENT_IN_FUTURE`; as `Replica.confirm`.
  */
@@ -346,7 +357,7 @@ async function untilCaughtUpTo(replica: Replica, at: Timestamp): Promise<void> {
     try {
       await leadership.require().untilDecided();
     } catch (error) {
-      // Whether its empty command took effect does not concern a read.
+      // A read has no unknown outcome, even if the barrier command has one.
       throw isKvsError(error) && error.outcome !== "none" ? notLeader(undefined) : error;
     }
   }

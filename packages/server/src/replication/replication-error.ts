@@ -4,7 +4,7 @@ import { serverError } from "../base/server-error.ts";
 
 /** Raft errors after which nothing has happened, so the client may retry here or on another node. */
 const ELSEWHERE = ["RAFT_NOT_LEADER", "RAFT_TRANSFERRING", "RAFT_READ_ABORTED", "RAFT_DROPPED"];
-/** The replica is stopped, or its state was replaced by that of a snapshot meanwhile. */
+/** Errors of a replica that has stopped, or whose store a snapshot has replaced meanwhile. */
 const STOPPED = ["RAFT_STOPPED", "TXN_CLOSED", "TXN_SNAPSHOT_CLOSED"];
 
 /**
@@ -33,7 +33,7 @@ export function leaderChangedError(): KvsError {
   return new KvsError("NOT_LEADER", message, { outcome: "none", retryable: true });
 }
 
-/** The entries that this node has committed or acknowledged differ from the cluster's. */
+/** The error for a node whose committed or acknowledged entries differ from the cluster's. */
 export function dataDiffersError(path: string, cause?: unknown): Error {
   const message =
     `the data in ${path} differs from the cluster's data: disks were lost or replaced with older ` +

@@ -35,6 +35,7 @@ export class StoreCondition {
   isWithdrawn = false;
   /** How often the node has withdrawn. A cursor from before a withdrawal must not go on after it. */
   withdrawalCount = 0;
+  /** Whether damage keeps the node from applying commits, so that it waits for a repair. */
   isStalled = false;
   /** The first damage that the node has met in its present store. */
   damage: KvsError | undefined;
@@ -95,7 +96,7 @@ export class StoreCondition {
     await this.save();
   }
 
-  /** Notes an error if it tells of damage. @returns Whether it does, and another node could cure it. */
+  /** Records the damage that an error reveals. Returns true if another node could repair it. */
   noteDamage(error: unknown): boolean {
     const damage = damageIn(error);
     if (damage === undefined) return false;
@@ -107,7 +108,7 @@ export class StoreCondition {
     return this.#hasOtherCopies;
   }
 
-  /** As `noteDamage`, for an error that the node cannot work past. @returns Whether the node waits for a repair now. */
+  /** Like `noteDamage`, but also withdraws the node. Returns whether it now waits for a repair. */
   stall(error: unknown): boolean {
     if (!this.noteDamage(error)) return false;
     if (this.isStalled) return true;
@@ -121,14 +122,17 @@ export class StoreCondition {
     return true;
   }
 
-  /** Call it when another store has taken the place of the one that had the damage. */
+  /** Clears the damage and the stall. Call it when a new store has replaced the damaged one. */
   forgetDamage(): void {
     this.damage = undefined;
     this.isStalled = false;
     this.#update();
   }
 
-  /** Call it about once a second. The store's own work, such as its vacuum, reports damage only by a counter. */
+  /**
+   * Retries a failed `save`, and checks for damage that the store's own work, such as its vacuum,
+   * reports only by a counter. Call it about once a second.
+   */
   poll(store: Store): void {
     if (!this.#isSaved && !this.#saving.isHeld) void this.save();
     if (this.damage !== undefined || store.stats().pager.quarantinedPages === 0) return;
@@ -151,7 +155,7 @@ export class StoreCondition {
     });
   }
 
-  /** Brings the file up to date, if the disk allows it (rule 1). */
+  /** Brings the file up to date, if the disk allows it (invariant 1). */
   save(): Promise<void> {
     const { disk } = this.#environment;
     const [directory, path] = [this.#file.pathOf(""), this.#file.pathOf(QUARANTINE_FILE)];
@@ -195,7 +199,7 @@ export class StoreCondition {
   }
 }
 
-/** A store that damage has poisoned names that damage as the cause of its errors. */
+/** Returns the damage behind an error. A poisoned store names it as the cause of its errors. */
 function damageIn(error: unknown): KvsError | undefined {
   if (!isKvsError(error)) return undefined;
   if (error.code === "TXN_POISONED") return damageIn(error.cause);

@@ -24,7 +24,7 @@ import { dataDiffersError } from "./replication-error.ts";
 
 /** How long a command waits for a full disk, or for memory, before it is tried again. */
 const RETRY_MS = 50;
-/** How many applied but not yet durable points of the log are tracked. Beyond it some are skipped. */
+/** The most marks that are kept. Beyond that, each new mark replaces the newest one. */
 const MARKS_MAX = 4096;
 /** "refused" if a command has no effect, on any node; `undefined` if it took effect. */
 export type CommandResult = "refused" | undefined;
@@ -36,41 +36,48 @@ interface Mark {
 }
 
 /**
- * Applies each of the cluster's commands once, to the store and to the session table.
+ * The state machine that Raft drives, alike on the leader and on followers. `apply` decodes
+ * committed commands, and gives each batch to the store (`ReplicatedWrites` of `@kvs/txn`) and each
+ * write's number to the `SessionTable`. Readers see a batch at once. The store syncs its own log
+ * later, because the Raft log can replay the batch. When `apply` returns on the leader, Raft passes
+ * each result to `Submission.resolve` (raft-commit-log.ts). A follower notifies nobody.
  *
- * 1. A command has no effect, on any node, if its entry has another term than the one in which the command was
- *    evaluated. Say a leader evaluates a write in term 3, is deposed, and leads again in term 5 before the command is
- *    appended. The leader of term 4 may have changed the data that the evaluation read.
- * 2. Timestamps grow along the log, so the timestamp of the store's newest batch marks the store's place in the log.
- *    After a restart, the commands up to that timestamp are skipped. The session table keeps its own timestamp for
- *    that.
- * 3. While the disk is full the replica waits; nothing is left out.
- * 4. The log may be truncated up to the point at which both the store and the table are durable. The table is saved
- *    only when `durablePoint` is called, so each truncation can use only the save that the previous one started.
- * 5. While the store is too damaged to take a command, or is being repaired, the replica waits too. The new store may be
- *    ahead of the log, and rule 2 skips the commands that it has.
+ * 1. A command has no effect, on any node, if its entry has another term than the one in which the
+ *    command was evaluated. Say a leader evaluates a write in term 3, is deposed, and leads again
+ *    in term 5 before the command is appended. The leader of term 4 may have changed the data that
+ *    the evaluation read.
+ * 2. Timestamps grow along the log, so the timestamp of the store's newest batch is the store's
+ *    position in the log. After a restart, the commands up to that timestamp are skipped. The
+ *    session table skips commands by its own timestamp.
+ * 3. While the disk is full, `apply` waits. No command is left out.
+ * 4. The log may be truncated up to the point at which both the store and the table are durable.
+ *    `durablePoint` starts a save of the table, so a truncation can use only an earlier call's
+ *    save.
+ * 5. While the store is too damaged to apply a command, or is being repaired, `apply` waits too.
+ *    The new store may be ahead of the log, and invariant 2 skips the commands that it has.
  */
 export class StoreMachine
   extends ManyFields
   implements StateMachine<readonly CommandResult[] | undefined>
 {
   readonly sessions: SessionTable = new SessionTable();
-  /** The newest command whose client was answered before it was applied here. */
+  /** The timestamp of the newest put that this node acknowledged before applying it. */
   acknowledgedTs: Timestamp = 0;
   readonly #clock: Clock;
   readonly #trace: Trace;
   readonly #state: ReplicaState;
   readonly #file: SessionFile;
+  /** The applied points that are not known to be durable in the store yet, in log order. */
   #marks: Mark[] = [];
-  /** The points of the log up to which the store is durable, the session table is saved, and entries are applied. */
+  /** The points up to which the store is durable, the table is saved, and entries are applied. */
   #durable: LogPoint | undefined;
   #saved: LogPoint | undefined;
   #applied: LogPoint | undefined;
-  /** The save of the session file that is in progress. There is one at a time. */
+  /** The running save of the session file, or restore of a snapshot. Only one runs at a time. */
   #saving: Promise<void> | undefined;
-  /** Commands up to this one were in the store when it was opened. */
+  /** The store's timestamp when it was opened or replaced. Batches up to it are skipped. */
   #replayedTs: Timestamp;
-  /** The latest of those commands that the replay has met in the log, or `undefined` if it has met none or is over. */
+  /** The timestamp of the last skipped batch. `undefined` before and after the replay. */
   #seenTs: Timestamp | undefined;
   #isStopped = false;
   /** Held while a snapshot or a repair replaces the store. */
@@ -114,12 +121,12 @@ export class StoreMachine
     return Math.max(this.lastTs, timestampFromMs(this.#state.store.nowMs()));
   }
 
-  /** Whether commands wait for a repair (rule 5). */
+  /** Whether commands wait for a repair (invariant 5). */
   get isAwaitingRepair(): boolean {
     return this.#isPaused || this.#state.condition.isStalled;
   }
 
-  /** @returns One result for each command, or nothing if all took effect. */
+  /** Applies committed entries. Returns a result for each, or `undefined` if all took effect. */
   async apply(batch: EntryBatch, point: LogPoint): Promise<readonly CommandResult[] | undefined> {
     let results: CommandResult[] | undefined;
     const commands: Command[] = [];
@@ -206,13 +213,14 @@ export class StoreMachine
     await this.#saving;
   }
 
-  /** Gives up waiting for a full disk, or for a repair. */
+  /** Makes `apply` fail instead of waiting for disk space or a repair. */
   stop(): void {
     this.#isStopped = true;
   }
 
   /**
-   * Makes all that was applied durable, and returns its last entry. Call it after `untilSessionsSaved`.
+   * Makes all applied commands durable, and returns the last entry's point. Call it after the last
+   * `apply` and `untilSessionsSaved`.
    *
    * @throws {KvsError} as `Store.checkpoint`; errors of the disk.
    */
@@ -222,12 +230,12 @@ export class StoreMachine
     return this.#applied;
   }
 
-  /** Call it before the first `apply`, or after `untilSessionsSaved`. @throws {KvsError} of the disk. */
+  /** Saves the session table. Call it only while no `apply` and no other save can run. */
   saveSessions(): Promise<void> {
     return this.#file.save(this.sessions.encode());
   }
 
-  /** Applies the command at `at`, and perhaps some after it. Returns the index of the first that is left. */
+  /** Applies the command at `at`, and perhaps more. Returns the index of the next one to apply. */
   #applyFrom(commands: readonly Command[], at: number): number | Promise<number> {
     const command = commands[at]!;
     const isNew = command.timestamp > this.#replayedTs && hasBatch(command);
@@ -260,8 +268,7 @@ export class StoreMachine
   }
 
   /**
-   * Applies as many commands from `from` on as the store can take in one run. Returns the index of the first that is
-   * left.
+   * The fast path for consecutive short batches. Returns the index of the next command to apply.
    */
   #applyRun(commands: readonly Command[], from: number): number {
     const { store, copy } = this.#state;
@@ -278,7 +285,10 @@ export class StoreMachine
     await sleep(this.#clock, RETRY_MS);
   }
 
-  /** Synchronous unless it has to wait for a page or for disk space. It resolves with false if it gave way to a repair. */
+  /**
+   * Applies one batch. Returns a promise only if it has to wait, for example for a page or for disk
+   * space. The promise resolves with false if a repair has begun, and the batch was not applied.
+   */
   #applyCommand({ batch, timestamp }: Command): Promise<boolean> | undefined {
     const { store, copy } = this.#state;
     assert(timestamp > store.publishedTs, "timestamps of the cluster's log only grow");
@@ -328,7 +338,7 @@ export class StoreMachine
       await this.#file.save(this.sessions.encode());
       this.#saved = point;
     } catch (error) {
-      if (!isKvsError(error)) throw error; // else the log stays as it is, and the next call tries again
+      if (!isKvsError(error)) throw error; // otherwise the next `durablePoint` retries
       this.#trace.event("warn", "server.cluster", "could not save the client sessions", {
         code: error.code,
       });

@@ -22,8 +22,8 @@ import { type ReplicaState } from "./replica-state.ts";
 export const TIMELINES_KEY = "history";
 
 /**
- * Returns the timelines of a node's data. The row counts once it begins with all timelines of the file. Until then the
- * file counts.
+ * Returns the timelines of a node's data: those in the replicated row if it begins with all
+ * timelines of the local file `history`, and otherwise those in the file.
  */
 export function timelinesOf(
   { timelinesNote }: Pick<ReplicaState, "timelinesNote">,

@@ -5,15 +5,15 @@ import { type NoEffectWrites } from "./no-effect-writes.ts";
 import { NO_EFFECT } from "./session-table.ts";
 import { type WriteClaims } from "./write-claims.ts";
 
-/** How to interpret and reconstruct the answers of one kind of write. */
+/** How to interpret and rebuild the results of one kind of write. */
 export interface ResultRules<T> {
-  /** Whether an answer proves that something was committed. */
+  /** Whether a result proves that the write committed something. */
   readonly isProof: (answer: T) => boolean;
-  /** Reconstructs the answer of a write that was executed at this version. Absent if such writes are not numbered. */
+  /** Rebuilds the result of a write from its version. Absent if such writes are not numbered. */
   readonly recall: Recall<T> | undefined;
 }
 
-/** A commit log that knows the numbers of its writes. `RaftCommitLog` and `WriteClaims` explain the members. */
+/** What retries need from a commit log. `RaftCommitLog` and `WriteClaims` explain the members. */
 export interface SessionLog {
   readonly claims: Pick<WriteClaims, "find" | "isClaimed" | "release">;
   readonly noEffectWrites: Pick<NoEffectWrites, "end">;
@@ -24,15 +24,17 @@ export interface SessionLog {
 export type Recall<T> = (version: Timestamp) => T | Promise<T>;
 
 /**
- * Answers a write that the client has sent more than once. Another copy of it may have been executed, may be in flight,
- * or may still arrive.
+ * Executes a write that the client has sent before. Another copy of it may have been executed, may
+ * be in flight, or may still arrive.
  *
- * 1. If a copy was executed, its answer counts. If one is in flight, this call waits for it.
- * 2. Otherwise the write is evaluated. An answer of "no effect" is given only once no other copy can take effect.
- * 3. A write that is closed is still evaluated, to compute its answer. If it would change something this time, it fails
- *    with `WRITE_OVERTAKEN`.
+ * 1. If a copy was executed, its result is returned. If a copy is in flight, this call waits for
+ *    it.
+ * 2. Otherwise the write is evaluated. A result without effect is returned only after the write has
+ *    been canceled, so that no other copy can take effect.
+ * 3. A canceled write is still evaluated, to compute its result. If it would change something this
+ *    time, it fails with `WRITE_OVERTAKEN`.
  *
- * @param evaluate Uses the leader's engine in the turn in which it is called.
+ * @param evaluate Evaluates and commits the write, with the leader's engine of the current turn.
  * @throws {KvsError} `SESSION_EXPIRED`, `WRITE_OVERTAKEN`; as `RaftCommitLog`, and `evaluate`.
  */
 export async function executeRetry<T>(
@@ -69,8 +71,9 @@ export async function executeRetry<T>(
 }
 
 /**
- * Takes note of the error of a numbered write, and throws it. A write that is closed fails as overtaken: its client has
- * tried again after a refusal, and a later write has come first.
+ * Rethrows the error of a numbered write, and tells `NoEffectWrites` if it is final. A canceled
+ * write fails with `WRITE_OVERTAKEN` instead: its client retried it after a refusal, but a later
+ * write came first.
  */
 export async function failWrite(
   log: SessionLog,
@@ -87,8 +90,8 @@ export async function failWrite(
 }
 
 /**
- * Returns the version that a write committed, or `NO_EFFECT`. A write that has not been executed is closed first, so
- * the answer is final.
+ * Returns the version that a write committed, or `NO_EFFECT`. A write that has not been executed is
+ * canceled first, so the result is final.
  */
 export async function outcomeOf(log: SessionLog, write: NumberedWrite): Promise<Timestamp> {
   const known = log.claims.find(write);
@@ -101,7 +104,7 @@ export async function outcomeOf(log: SessionLog, write: NumberedWrite): Promise<
   throw protocolError("SESSION_EXPIRED", message, { outcome: "unknown" });
 }
 
-/** Whether an error says that the write had no effect, and that another try would end the same. */
+/** Whether an error says that the write had no effect, and that a retry would fail too. */
 export function isFinalRefusal(error: unknown): boolean {
   return isKvsError(error) && error.outcome === "none" && !error.retryable;
 }
@@ -110,7 +113,7 @@ function isInFlight({ claims }: SessionLog, write: NumberedWrite): boolean {
   return claims.find(write) === undefined && claims.isClaimed(write);
 }
 
-/** Waits for the copy that is under way. Returns its version; `undefined` if it was not executed. */
+/** Waits until the copy in flight is decided, and returns the write's record, if it has one. */
 async function awaitCopyInFlight(
   log: SessionLog,
   write: NumberedWrite,
@@ -121,7 +124,7 @@ async function awaitCopyInFlight(
   return version;
 }
 
-/** @param outcome `unknown` if an earlier answer was lost. */
+/** @param outcome `unknown` if an earlier response was lost. */
 function overtakenError(outcome: "none" | "unknown"): Error {
   const first =
     outcome === "none"

@@ -1,24 +1,25 @@
 /**
- * Keeps a write that ended without effect from taking effect later, behind newer writes of its session.
+ * Keeps a write that ended without effect from taking effect later, after newer writes of its
+ * session.
  *
- * Such a write leaves no command in the log, so a repeated copy of it looks like a write that never ran. Say a client
- * sends write 7, a delete of an absent key, and then write 8, a put of that key. The answer to write 7 is lost, and the
- * client repeats it. The delete would then remove what the put has written. So write 7 is *closed* before write 8 is
- * proposed: the log records that it had no effect, and no copy of it can commit.
+ * Such a write leaves no command in the log, so its retry looks like a write that never ran. Say a
+ * client sends write 7, a delete of an absent key, and then write 8, a put of that key. The
+ * response to write 7 is lost, and the client retries it. The delete would then remove what the put
+ * has written. So write 7 is *canceled* before write 8 is proposed: the log records that it had no
+ * effect, and no copy of it can commit.
  *
- *   under way ──changes nothing──▶ passed ──its answer is final──▶ ended
- *       │                            │ a later write of its keys     │ any later write
- *       │                            ▼                               │
- *       └──is refused──▶ refused ──▶ closed ◀────────────────────────┘
- *                               it stays away
+ *   running ──changes nothing──────────▶ passed over ──its result is final──▶ ended
+ *      │                                      │ a later write of its keys       │ any later write
+ *      ▼                                      ▼                                 │
+ *   refused ──is not retried in time──────▶ canceled ◀──────────────────────────┘
  *
- * 1. A write that changes nothing *passes* in the turn in which it releases its locks. Its answer would be too late:
- *    that comes a few promises later, when the next write of its key has already been proposed.
- * 2. A write that is refused temporarily, as after a lock timeout, will be sent again. Later writes of its keys are
- *    refused too, and the client repeats them all in order. The refused write is closed only if it has blocked them for
- *    `BLOCK_MS`.
- * 3. Writes without effect do not close each other, so a caller that polls adds nothing to the log.
- * 4. A write below the floor of its session has been answered, and is forgotten.
+ * 1. A write that changes nothing is *passed over* in the turn in which it releases its locks. Its
+ *    result would come too late: a few promises later, the next write of its key has been proposed.
+ * 2. A write that is refused temporarily, as after a lock timeout, will be retried. Later writes of
+ *    its keys are refused too, and the client retries them all in order. The refused write is
+ *    canceled only if it has blocked them for `BLOCK_MS`.
+ * 3. Writes without effect do not cancel each other, so polling adds nothing to the log.
+ * 4. A write below the floor of its session will not be retried, and is forgotten.
  */
 import { type Clock, assert } from "@kvs/env/internal";
 import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
@@ -34,22 +35,22 @@ const KEYS_MAX = 4096;
  */
 const BLOCK_MS = 500;
 /**
- * The memory for all tracked writes. Beyond it, the account that uses the most has its oldest writes closed, until half
- * of its memory is free.
+ * The memory for all tracked writes. Beyond it, the account that uses the most has its oldest
+ * writes canceled, until half of its memory is free.
  */
 const BYTES_MAX: number = 16 << 20;
-/** About what the entries of one key take beside its characters. */
+/** The approximate memory for tracking one key, in addition to its characters. */
 const KEY_BYTES = 300;
 
 export interface NoEffectWritesDependencies {
   /**
-   * True if the write's session is alive and belongs to its caller, and no copy of the write has been proposed,
-   * executed or closed.
+   * Whether the write's session is alive and belongs to its caller, and no copy of the write has
+   * been proposed, executed or canceled.
    */
   readonly canPropose: (write: NumberedWrite) => boolean;
   /** Whether a later write of the session has been proposed. */
   readonly hasLater: (write: NumberedWrite) => boolean;
-  /** Closes a write at once, and logs that ahead of whatever is proposed next. */
+  /** Cancels a write at once, and logs that ahead of whatever is proposed next. */
   readonly cancel: (write: NumberedWrite) => void;
 }
 
@@ -57,7 +58,7 @@ interface TrackedWrite {
   readonly write: NumberedWrite;
   readonly lockKeys: readonly string[];
   readonly isRefused: boolean;
-  /** When it first kept a later write waiting. */
+  /** When this write first blocked a later one. */
   blockingSinceMs?: number;
 }
 
@@ -65,14 +66,14 @@ interface TrackedWrite {
 type ByKey = Map<string, TrackedWrite[]>;
 
 interface Session {
-  /** In the order in which they have passed, which is nearly that of their numbers. */
+  /** The writes in the order in which they were added, which is nearly that of their sequences. */
   readonly bySequence: Map<number, TrackedWrite>;
   readonly refused: ByKey;
   readonly others: ByKey;
 }
 
 interface Account {
-  /** The oldest come first. */
+  /** The account's tracked writes, oldest first. */
   readonly writes: Set<TrackedWrite>;
   bytes: number;
 }
@@ -81,7 +82,7 @@ export class NoEffectWrites {
   readonly #clock: Clock;
   readonly #deps: NoEffectWritesDependencies;
   readonly #sessions = new Map<number, Session>();
-  /** By `NumberedWrite.owner`. */
+  /** The accounts by `NumberedWrite.owner`. */
   readonly #accounts = new Map<number | undefined, Account>();
   #bytes = 0;
 
@@ -98,7 +99,7 @@ export class NoEffectWrites {
     return this.#sessions.has(session);
   }
 
-  /** As `CommitLog.admit`. */
+  /** Implements `CommitLog.admit`: throws `OVERLOADED` if a refused write blocks this one. */
   admit(write: NumberedWrite, lockKeys: readonly string[]): void {
     const refused = this.#sessions.get(write.session)?.refused;
     if (refused === undefined || refused.size === 0 || !this.#deps.canPropose(write)) return;
@@ -110,15 +111,15 @@ export class NoEffectWrites {
     }
   }
 
-  /** As `CommitLog.passOver`. */
+  /** Implements `CommitLog.passOver`: tracks a write that unlocks its keys without a commit. */
   passOver(write: NumberedWrite, lockKeys: readonly string[], isRefused: boolean): void {
     if (lockKeys.length === 0 || !this.#deps.canPropose(write)) return;
     this.#add({ write, lockKeys: lockKeys.length <= KEYS_MAX ? lockKeys : ANY_KEYS, isRefused });
   }
 
   /**
-   * Notes that a write got the final answer that it had no effect. If a later write has been proposed, the write is
-   * closed at once. Otherwise the next write of the session closes it.
+   * Records that a write has finally ended without effect. If a later write has been proposed, the
+   * write is canceled at once. Otherwise the next write of the session cancels it.
    */
   end(write: NumberedWrite): void {
     if (!this.#deps.canPropose(write)) return;
@@ -127,14 +128,14 @@ export class NoEffectWrites {
     this.#deps.cancel(write);
   }
 
-  /** Has the next write of the session close this one. */
+  /** Makes the next write of the session cancel this one, whatever its keys. */
   cancelBeforeNext(write: NumberedWrite): void {
     this.#add({ write, lockKeys: ANY_KEYS, isRefused: false });
   }
 
   /**
-   * Closes the earlier writes that this write would overtake. Call it just before the write is proposed, in the same
-   * turn.
+   * Cancels the earlier writes that this write would overtake. Call it just before the write is
+   * proposed, in the same turn.
    */
   overtake(write: NumberedWrite, lockKeys: readonly string[]): void {
     const session = this.#sessions.get(write.session);
@@ -255,7 +256,7 @@ function countBefore(sorted: readonly TrackedWrite[], sequence: number): number 
   return low;
 }
 
-/** Clients repeat the writes that get this code in the order of their calls. */
+/** Clients retry writes that fail with `OVERLOADED` in the order of their calls. */
 function blockedByEarlierError(): Error {
   const message =
     "an earlier write to the same key was refused, and must be retried first; try again";

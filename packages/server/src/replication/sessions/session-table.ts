@@ -11,7 +11,7 @@ const IDLE_TICKS: Timestamp =
   timestampFromMs(REFERENCE_MS + IDLE_MS) - timestampFromMs(REFERENCE_MS);
 /** Beyond this many sessions one is evicted. With their records they take a few MB. */
 const SESSIONS_MAX = 10_000;
-/** Records that may accumulate before a session drops those below its floor. */
+/** How many records may accumulate before a session drops those below its floor. */
 const PRUNE_RECORDS = 64;
 const FORMAT = 1;
 /** Owners lie between 1 and this number, in every release. */
@@ -21,19 +21,21 @@ const OWNER_MAX: number = 2 ** 52;
 export const NO_EFFECT: Timestamp = 0;
 
 /**
- * The outcomes of one client's writes, from the session's floor on. The client has the answers to all writes below the
- * floor, so it will not ask for them again.
+ * The outcomes of one client's writes, from the session's floor on. The client has the responses to
+ * all writes below the floor, so it will not retry them.
  */
 export class SessionState {
   readonly id: number;
-  /** As `NumberedWrite.owner`. */
+  /** Identifies the account that opened the session. `undefined` for an anonymous caller. */
   owner: number | undefined;
+  /** Whether the owner is the subject of a JWT whose access is decided by rules. */
   isOfRuledJwt = false;
   floor = 1;
-  /** The highest sequence that was executed or aborted. */
+  /** The highest sequence that was executed or canceled. */
   highest = 0;
   /** The timestamp of the session's latest command. */
   lastTs: Timestamp;
+  /** Whether the table has dropped this session. `WriteClaims` may still refer to it. */
   isRemoved = false;
   /** Pairs of sequence and version, in log order. Some may be below the floor. */
   #records: number[] = [];
@@ -48,7 +50,7 @@ export class SessionState {
     return this.#records.length / 2;
   }
 
-  /** @param stored As `storedOwner` gives it. */
+  /** @param stored The result of `storedOwner`. */
   setOwner(stored: number): void {
     this.isOfRuledJwt = stored > OWNER_MAX;
     this.owner = this.isOfRuledJwt ? 2 * OWNER_MAX - stored : stored;
@@ -59,7 +61,7 @@ export class SessionState {
     return timestamp - this.lastTs >= IDLE_TICKS;
   }
 
-  /** The version of what a write wrote, `NO_EFFECT`, or `undefined` if it was not executed so far. */
+  /** Returns a write's version, `NO_EFFECT` if it was canceled, or `undefined` without a record. */
   find(sequence: number): Timestamp | undefined {
     if (sequence > this.highest) return undefined;
     const records = this.#records;
@@ -95,7 +97,7 @@ export class SessionState {
     return session;
   }
 
-  /** The cost is amortized over the records added since the last call. */
+  /** Drops the records below the floor. The cost is amortized over the records added meanwhile. */
   #prune(): void {
     const kept: number[] = [];
     for (let at = 0; at < this.#records.length; at += 2) {
@@ -108,13 +110,16 @@ export class SessionState {
 }
 
 /**
- * The sessions of all clients, built from the commands of the cluster's log. Nodes that have applied the same commands
- * have the same table, because it takes the time from the commands and never from a clock.
+ * The sessions of all clients, by which a leader recognizes the retry of a write that was already
+ * executed. `StoreMachine` builds the table from the commands of the Raft log. Nodes that have
+ * applied the same commands have the same table, because it takes the time from the commands and
+ * never from a clock.
  *
- *   table   = 1 lastTs count session* [ id owner ]*                     programs that know no owners stop before them
- *   session = id lastTs floor highest count [ sequence version ]*      all varints but the format
+ *   table   = 1 lastTs count session* [ id owner ]*
+ *   session = id lastTs floor highest count [ sequence version ]*
  *
- * Format, and how it survives: docs/formats/sessions.md.
+ * All fields but the format are varints. Releases that know no owners stop reading before them.
+ * Format: docs/formats/sessions.md.
  */
 export class SessionTable {
   #sessions = new Map<number, SessionState>();
@@ -140,6 +145,7 @@ export class SessionTable {
     this.#lastTs = timestamp;
     if (id === 0) return;
     if (sequence === 0) {
+      // A command that opens a session carries the owner in `session`, or else its own timestamp.
       this.#open(timestamp, id === timestamp ? undefined : id);
       return;
     }
@@ -214,14 +220,14 @@ export class SessionTable {
 }
 
 /**
- * An owner as the log and the table hold it. That of a ruled JWT is mirrored into the numbers above `OWNER_MAX`.
- * Adding `OWNER_MAX` could leave the safe integers.
+ * Encodes an owner for the log and the table. The owner of a ruled JWT is mirrored into the numbers
+ * above `OWNER_MAX`, because adding `OWNER_MAX` could leave the safe integers.
  */
 export function storedOwner(owner: number, isOfRuledJwt: boolean): number {
   return isOfRuledJwt ? 2 * OWNER_MAX - owner : owner;
 }
 
-/** Of equally large groups it is the first. Every release must choose alike. */
+/** Returns the largest group, or the first one in a tie. Every release must choose alike. */
 function largestGroup(
   sessions: Iterable<SessionState>,
   keyOf: (session: SessionState) => unknown,
@@ -253,7 +259,7 @@ export class SessionFile {
     await replaceFile(this.#environment, this.#directory, this.#path, writer.view());
   }
 
-  /** The caller syncs the directory. */
+  /** Removes the file. The caller syncs the directory. */
   async remove(): Promise<void> {
     if (await this.exists()) await this.#environment.disk.unlink(this.#path);
   }

@@ -5,6 +5,7 @@ import { type SessionState, type SessionTable } from "./session-table.ts";
 
 /** The most writes that a session may have above its floor. The table remembers each of them, in 16 bytes. */
 const RECORDS_MAX: number = 1 << 17;
+/** How many claims a session may gather before those below its floor are dropped. */
 const PRUNE_CLAIMS = 64;
 /** Beyond this many sessions, twice the table's limit, the claims of expired ones are dropped. */
 const SESSIONS_KEPT = 20_000;
@@ -19,8 +20,9 @@ interface Claims {
 }
 
 /**
- * Keeps the leader of one term from proposing a numbered write twice. Writes of earlier terms are in the session table
- * when the term begins; proposals of this term stay here at least until they are decided.
+ * Keeps the leader of one term from proposing a numbered write twice. The session table learns of a
+ * write only when it is applied, so `RaftCommitLog` *claims* the write's sequence here when it
+ * proposes the write. Writes of earlier terms are all in the table when the term begins.
  */
 export class WriteClaims {
   readonly #table: SessionTable;
@@ -31,11 +33,11 @@ export class WriteClaims {
   }
 
   /**
-   * Notes a write in the turn in which it is proposed.
+   * Claims a write's sequence. Call it in the turn in which the write is proposed.
    *
-   * @param version The version that it writes: greater than all that were proposed before.
-   * @throws {KvsError} `SERVER_WRITE_KNOWN`: another copy was proposed, or executed, before.
-   *   `SESSION_EXPIRED`, `OVERLOADED`.
+   * @param version The write's timestamp, which is greater than all that were proposed before.
+   * @throws {KvsError} `SERVER_WRITE_KNOWN` if another copy was proposed, executed or canceled
+   *   before; `SESSION_EXPIRED`, `OVERLOADED`.
    */
   claim(write: NumberedWrite, version: Timestamp): void {
     const claims = this.#claimsOf(write, version);
@@ -59,15 +61,15 @@ export class WriteClaims {
     if (this.#isKnown(claims, write.sequence)) throw duplicateWriteError(write);
   }
 
-  /** Notes that a write is aborted: no copy of it is proposed after this. @throws {KvsError} `SESSION_EXPIRED`. */
+  /** Claims a write that is being canceled, so that no copy follows. @throws `SESSION_EXPIRED`. */
   cancel(write: NumberedWrite, version: Timestamp): void {
     this.#addClaim(this.#claimsOf(write, version), write.sequence);
   }
 
   /**
-   * The outcome of a write that was sent more than once.
+   * Returns a write's version or `NO_EFFECT`, or `undefined` if the session table has no record
+   * yet.
    *
-   * @returns Its version, `NO_EFFECT`; `undefined` if it was not executed so far.
    * @throws {KvsError} `SESSION_EXPIRED`.
    */
   find(write: NumberedWrite): Timestamp | undefined {
@@ -75,7 +77,7 @@ export class WriteClaims {
     return session.find(write.sequence);
   }
 
-  /** Whether `claim` would take the write: its session is alive and its caller's, and no copy is known. */
+  /** Whether the write's session is alive and belongs to its caller, and no copy of it is known. */
   canPropose(write: NumberedWrite): boolean {
     const { sequence } = write;
     const session = this.#table.get(write.session);
@@ -90,7 +92,7 @@ export class WriteClaims {
     return (this.#claims.get(session)?.highest ?? 0) > sequence;
   }
 
-  /** Whether a copy was proposed and may still be undecided. */
+  /** Whether a copy or a cancellation of the write was proposed. It may be applied by now. */
   isClaimed({ session, sequence }: NumberedWrite): boolean {
     return this.#claims.get(session)?.sequences.includes(sequence) === true;
   }
@@ -105,7 +107,7 @@ export class WriteClaims {
   #claimsOf(write: NumberedWrite, version: Timestamp): Claims {
     const claims = this.#claims.get(write.session) ?? this.#createClaims(write);
     const { session } = claims;
-    // To all but its owner a session looks like one that does not exist.
+    // Only its owner may learn that a session exists.
     if (session.owner !== write.owner) throw sessionExpiredError(write);
     if (session.isRemoved || session.isExpiredAt(version)) throw sessionExpiredError(write);
     if (write.sequence < session.floor) throw belowFloorError(write);
@@ -139,7 +141,7 @@ export class WriteClaims {
   }
 }
 
-/** The session is unknown. A write that was sent only once certainly had no effect. */
+/** The error for an unknown session. Only a write that was sent once certainly had no effect. */
 function sessionExpiredError({ session, isRepeated }: NumberedWrite): Error {
   const message = isRepeated
     ? "the session of this write has expired, so it is unknown whether the " +
