@@ -1,4 +1,5 @@
 import {
+  Backoff,
   type CancelSignal,
   type Environment,
   type KvsError,
@@ -28,7 +29,8 @@ export type Schedule = number | ((lastMs: number) => number);
  * The pauses after failures of retention, and of a verification whose target has failed, double from the first to the longest.
  * Any other verification that has failed waits for the longest, unless its schedule comes first.
  */
-const RETRY_MS = { retention: 1000, verification: 10_000, max: 600_000 } as const;
+const RETENTION_RETRY = { firstMs: 1000, maxMs: 600_000 };
+const VERIFICATION_RETRY = { firstMs: 10_000, maxMs: 600_000 };
 /** The target is checked this often after an upload, and this often while the database is idle. */
 const CHECK_MS = { busy: 600_000, idle: 3_600_000 } as const;
 /**
@@ -71,9 +73,9 @@ interface TimelineState {
 
 interface Retry {
   readonly dueMs: number;
-  /** The last failure, and the pause that followed it. */
+  /** The last failure, and the pause that will follow the next one. */
   readonly error?: KvsError | undefined;
-  readonly pauseMs?: number;
+  readonly backoff?: Backoff;
 }
 
 /** The scheduled work of a `BackupWriter`, one step at a time: a full backup, retention, a hash, a verification, a check. */
@@ -354,8 +356,8 @@ export class BackupJobs extends ManyFields {
     } catch (cause) {
       throwIfCanceled(signal);
       const error = report(cause, this.#retention.error);
-      const pauseMs = nextPauseMs(this.#retention, RETRY_MS.retention);
-      this.#retention = { dueMs: environment.clock.wallMs() + pauseMs, error, pauseMs };
+      const backoff = this.#retention.backoff ?? new Backoff(RETENTION_RETRY);
+      this.#retention = { dueMs: environment.clock.wallMs() + backoff.next(), error, backoff };
     }
   }
 
@@ -395,12 +397,12 @@ export class BackupJobs extends ManyFields {
       const nowMs = environment.clock.wallMs();
       const isRepeated = before?.code === error.code && !error.retryable;
       const scheduledMs = dueMs(verify.schedule, nowMs, nowMs);
-      const pauseMs = error.code.startsWith("TARGET_")
-        ? nextPauseMs(this.#verification, RETRY_MS.verification)
-        : RETRY_MS.max;
+      const backoff = this.#verification?.backoff ?? new Backoff(VERIFICATION_RETRY);
+      if (!error.code.startsWith("TARGET_")) backoff.delayMs = VERIFICATION_RETRY.maxMs;
+      const pauseMs = backoff.next();
       this.#verification = {
         error,
-        pauseMs,
+        backoff,
         dueMs: isRepeated ? scheduledMs : Math.min(scheduledMs, nowMs + pauseMs),
       };
       this.#needsFull = isKvsError(
@@ -417,8 +419,4 @@ export class BackupJobs extends ManyFields {
 function dueMs(schedule: Schedule, lastMs: number, nowMs: number): number {
   if (lastMs > nowMs + CLOCK_SKEW_MS_MAX) return 0;
   return typeof schedule === "number" ? lastMs + schedule : schedule(lastMs);
-}
-
-function nextPauseMs(last: Retry | undefined, firstMs: number): number {
-  return last?.pauseMs === undefined ? firstMs : Math.min(2 * last.pauseMs, RETRY_MS.max);
 }

@@ -1,6 +1,7 @@
 import { isoOf } from "@kvs/codec/internal";
 import {
   AssertionFailure,
+  Backoff,
   CancelSource,
   type Clock,
   type Environment,
@@ -38,8 +39,9 @@ const SEGMENT_BYTES_DEFAULT: number = 8 << 20;
  */
 const GATHERED_SHARE = 1 / 2;
 const PART_BYTES_DEFAULT: number = 8 << 20;
-/** Pauses after a failure double from the first to the longest. Full backups cost more, so they are tried less often. */
-const RETRY_MS = { first: 250, logMax: 5000, jobMax: 300_000 } as const;
+const LOG_RETRY = { firstMs: 250, maxMs: 5000 };
+/** Full backups cost more than the log's uploads, so they are tried less often. */
+const JOB_RETRY = { firstMs: 250, maxMs: 300_000 };
 /** Timers take no longer delay. A schedule is also looked at this often, in case the wall clock was set or the machine slept. */
 const SLEEP_MS_MAX = 600_000;
 /** `close` gives scheduled work this long. A program that runs for a moment would otherwise never finish a later full backup. */
@@ -386,7 +388,8 @@ export class BackupWriter extends ManyFields {
     });
     const gatheredBytes = GATHERED_SHARE * (this.#options.segmentBytes ?? SEGMENT_BYTES_DEFAULT);
     let [startMs, intervalMs] = [clock.monotonicMs(), SHIP_INTERVAL_MS];
-    for (let retryMs: number = RETRY_MS.first; !this.#isStopped;) {
+    const backoff = new Backoff(LOG_RETRY);
+    while (!this.#isStopped) {
       const previousMs = startMs;
       startMs = clock.monotonicMs();
       const startBytes = this.#options.source.loggedBytes?.() ?? 0;
@@ -395,14 +398,13 @@ export class BackupWriter extends ManyFields {
       try {
         const { outcome, bytes } = await this.#shipOnce(startMs);
         hasMoved = outcome === "moved";
-        retryMs = RETRY_MS.first;
+        backoff.reset();
         if (outcome === "full") continue;
         const fittingMs = ((startMs - previousMs + 1) * gatheredBytes) / bytes;
         intervalMs = Math.min(SHIP_INTERVAL_MS, fittingMs);
       } catch (error) {
         if (!this.#isStopped) this.#noteLogFailure(error);
-        await this.#logAlarm.wait(retryMs, false);
-        retryMs = Math.min(2 * retryMs, RETRY_MS.logMax);
+        await this.#logAlarm.wait(backoff.next(), false);
         continue;
       }
       // A program that ends without closing its database stays for this pause, and so uploads its last commits.
@@ -472,7 +474,8 @@ export class BackupWriter extends ManyFields {
   }
 
   async #runJobs(): Promise<void> {
-    for (let retryMs: number = RETRY_MS.first; !this.#isStopped;) {
+    const backoff = new Backoff(JOB_RETRY);
+    while (!this.#isStopped) {
       const { head } = this.#shipper;
       this.#jobAlarm.reset();
       this.#jobsRest.reset();
@@ -480,13 +483,12 @@ export class BackupWriter extends ManyFields {
       try {
         if (head !== undefined) pauseMs = await this.#jobs.runNext(head);
         this.#jobError = undefined;
-        if (pauseMs > 0) retryMs = RETRY_MS.first;
+        if (pauseMs > 0) backoff.reset();
       } catch (cause) {
         if (this.#isStopped) return;
         this.#jobError = this.#report(cause, this.#jobError);
         for (const { reject } of this.#jobWaiters.splice(0)) reject(this.#jobError);
-        pauseMs = retryMs;
-        retryMs = Math.min(2 * retryMs, RETRY_MS.jobMax);
+        pauseMs = backoff.next();
       }
       const newest = this.#shipper.head;
       if (newest !== undefined)

@@ -3,6 +3,7 @@ import {
   type CancelSignal,
   type Environment,
   type KeyProvider,
+  backoffDelayMs,
   isKvsError,
   sleep,
   throwIfCanceled,
@@ -30,7 +31,7 @@ import { type ListedObject, type ObjectStore, isArchived } from "./object-store.
 
 /** A request is made this often while the target does not answer. The pauses double, and add up to six seconds. */
 const TRIES_DEFAULT = 6;
-const FIRST_PAUSE_MS = 200;
+const RETRY = { firstMs: 200, maxMs: Infinity };
 /** An object with a wrong checksum is read this often, because the damage may have happened on the way. */
 const READS_MAX = 3;
 /** Names that are read at a time in the search for the newest segment. Services send 1,000 in one answer. */
@@ -278,7 +279,7 @@ export class TargetClient {
 
   async #pauseOrThrow(error: unknown, tries: number): Promise<void> {
     if (tries >= this.#tries || !isKvsError(error, "TARGET_UNREACHABLE")) throw error;
-    await sleep(this.#environment.clock, FIRST_PAUSE_MS * 2 ** (tries - 1), this.signal);
+    await sleep(this.#environment.clock, backoffDelayMs(RETRY, tries), this.signal);
   }
 }
 

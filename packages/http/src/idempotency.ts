@@ -14,7 +14,14 @@
  *    If rules have shown them to a JWT, the same claims will do.
  */
 import { decodeDocument, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
-import { KvsError, hashesOf, isKvsError, sleep, withoutCode } from "@kvs/env/internal";
+import {
+  KvsError,
+  backoffDelayMs,
+  hashesOf,
+  isKvsError,
+  sleep,
+  withoutCode,
+} from "@kvs/env/internal";
 import {
   type DatabaseExecutor,
   type RetryableWrite,
@@ -31,7 +38,7 @@ import { rollBack } from "./transactions.ts";
 const FINAL_STATUSES: ReadonlySet<number> = new Set([400, 404, 409, 410, 412, 413, 422]);
 /** The ids of the most documents that a body can hold, with room to spare. */
 const KEPT_LIMITS = { depthMax: 4, maxBytes: 40 << 20 };
-const CONFLICT_PAUSE_MS_MAX = 200;
+const CONFLICT_RETRY = { firstMs: 2, maxMs: 200 };
 /** No attempt begins later than so long before the deadline. */
 const LAST_ATTEMPT_MS = 5000;
 
@@ -109,7 +116,7 @@ class KeyedRequest {
   async #commit({ begin, run }: KeyedWrite): Promise<Reply> {
     const { clock, random } = this.#asked.services.environment;
     let transaction = await begin(undefined)!;
-    for (let pauseMs = 2; ; pauseMs = Math.min(2 * pauseMs, CONFLICT_PAUSE_MS_MAX)) {
+    for (let tries = 1; ; tries++) {
       try {
         const reply = await run(transaction);
         const retryable = { ...this.#row, answer: this.#encode(reply) };
@@ -122,7 +129,7 @@ class KeyedRequest {
         await rollBack(transaction);
         const isLate = clock.monotonicMs() + LAST_ATTEMPT_MS >= this.#asked.exchange.deadlineMs;
         if (isLate || !isKvsError(error, "TXN_CONFLICT", "TXN_DEADLOCK")) throw error;
-        await sleep(clock, pauseMs * random.nextFloat());
+        await sleep(clock, backoffDelayMs(CONFLICT_RETRY, tries) * random.nextFloat());
         const next = begin(transaction.id);
         if (next === undefined) throw error;
         transaction = await next;

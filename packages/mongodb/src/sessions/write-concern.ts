@@ -9,6 +9,7 @@
  */
 import { type DocumentValue, isDocument } from "@kvs/codec/internal";
 import { type Clock, type KvsError, isKvsError, sleep } from "@kvs/env";
+import { backoffDelayMs } from "@kvs/env/internal";
 import type { GatewayCluster, GatewayPort } from "@kvs/protocol";
 import type { Command, Reply } from "../command.ts";
 import { errorReply, mongoError } from "../commands/errors.ts";
@@ -25,8 +26,8 @@ const OF_WRITE_CONCERN: ReadonlySet<string> = new Set([
 ]);
 /** As in MongoDB. */
 const W_MAX = 50;
-/** The pause between two looks at the members doubles from 1 ms up to this. */
-const LOOK_MS_MAX = 50;
+/** The pause between two checks of the members' progress. */
+const POLL = { firstMs: 1, maxMs: 50 };
 
 /** A concern that a commit alone does not meet. */
 export interface WriteConcern {
@@ -108,7 +109,7 @@ async function waitForMembers(
     );
   const waitStartMs = clock.monotonicMs();
   const index = progress()?.commitIndex;
-  for (let pauseMs = 1; ; pauseMs = Math.min(2 * pauseMs, LOOK_MS_MAX)) {
+  for (let polls = 1; ; polls++) {
     const { members, isClosing } = cluster();
     if (w > members.filter(hasData).length)
       return mongoError("UnsatisfiableWriteConcern", "Not enough data-bearing nodes");
@@ -120,7 +121,7 @@ async function waitForMembers(
     if (isClosing) return mongoError("ShutdownInProgress", "the server is shutting down");
     const interruption = interruptionOf(command, concern, waitStartMs, clock.monotonicMs());
     if (interruption !== undefined) return interruption;
-    await sleep(clock, pauseMs);
+    await sleep(clock, backoffDelayMs(POLL, polls));
   }
 }
 

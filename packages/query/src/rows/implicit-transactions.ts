@@ -17,6 +17,7 @@
 import {
   KvsError,
   Mutex,
+  backoffDelayMs,
   isKvsError,
   sleep,
   throwIfCanceled,
@@ -38,7 +39,7 @@ const SHORT_LOCK_WAIT_MS = 250;
 const SHARED_WAIT_MS = 200;
 /** A request gives up when so many tries have failed alone, over `LOCK_WAIT_MS`: a prepared transaction is in its way. */
 const ALONE_TRIES_MIN = 8;
-const PAUSE_MS_MAX = 100;
+const RETRY = { firstMs: 2, maxMs: 100 };
 /** No client can name it, so none inherits the age of a request. */
 const NO_DATABASE = "";
 
@@ -98,7 +99,7 @@ export class ImplicitTransactions {
       } catch (error) {
         await this.#requireRepeatable(error, context);
         if (clock.monotonicMs() > endMs) throw error;
-        await sleep(clock, Math.min(2 ** tries, PAUSE_MS_MAX) * random.nextFloat());
+        await sleep(clock, backoffDelayMs(RETRY, tries) * random.nextFloat());
       }
     }
   }
@@ -133,7 +134,7 @@ export class ImplicitTransactions {
         if (isKvsError(error, "TXN_LOCK_TIMEOUT") && lockWaitMs < LOCK_WAIT_MS) return undefined;
         await this.#requireRepeatable(error, request.context);
         if (tries >= ALONE_TRIES_MIN && clock.monotonicMs() > endMs) throw stillHeld(error);
-        await sleep(clock, Math.min(2 ** tries, PAUSE_MS_MAX));
+        await sleep(clock, backoffDelayMs(RETRY, tries));
       }
     }
   }

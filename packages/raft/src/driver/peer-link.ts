@@ -8,6 +8,7 @@ import {
   type Timer,
 } from "@kvs/env";
 
+import { Backoff } from "@kvs/env/internal";
 import { encodeFrame } from "../codec/frame-codec.ts";
 import { encodedBytesMax } from "../codec/message-codec.ts";
 import { encodePieces } from "../codec/piece-codec.ts";
@@ -30,8 +31,7 @@ const URGENT: ReadonlySet<Message["type"]> = new Set([
 ]);
 /** A heartbeat is repeated for so long: not for all of a slow transfer, since its sender may have stepped down. */
 const REPEAT_MS = 150;
-const RECONNECT_MS_MIN = 20;
-const RECONNECT_MS_MAX = 250;
+const RECONNECT = { firstMs: 20, maxMs: 250 };
 /** An attempt to connect that has taken this long may have begun while the network was down. */
 const STUCK_MS = 500;
 
@@ -77,7 +77,7 @@ export class PeerLink extends ManyFields {
   #isClogged = false;
   #isClosed = false;
   #hasSent = false;
-  #delayMs = RECONNECT_MS_MIN;
+  readonly #backoff = new Backoff(RECONNECT);
   #timer: Timer | undefined;
 
   constructor(environment: Environment, options: LinkOptions) {
@@ -274,7 +274,7 @@ export class PeerLink extends ManyFields {
     this.problem = undefined;
     this.#openedMs = this.#nowMs();
     this.#isClogged = false;
-    this.#delayMs = RECONNECT_MS_MIN;
+    this.#backoff.reset();
     connection.send(hello());
     this.#flush();
   }
@@ -291,11 +291,10 @@ export class PeerLink extends ManyFields {
     this.#forget();
     if (this.#isClosed) return;
     this.#timer?.cancel();
-    this.#timer = this.#environment.clock.schedule(this.#delayMs, () => {
+    this.#timer = this.#environment.clock.schedule(this.#backoff.next(), () => {
       this.#timer = undefined;
       if (this.#queue.length > 0) this.#connect();
     });
-    this.#delayMs = Math.min(2 * this.#delayMs, RECONNECT_MS_MAX);
   }
 
   #forget(): void {

@@ -14,6 +14,7 @@
  */
 import { ByteWriter } from "@kvs/codec";
 import {
+  Backoff,
   type Clock,
   KvsError,
   type Timer,
@@ -43,8 +44,7 @@ const BATCH_BYTES: number = 256 << 10;
 /** One timer checks all deadlines, because a timer for each command would cost more than its encoding. */
 const SWEEP_MS = 25;
 /** The wait without progress before batches are sent again. It doubles each time. */
-const RESEND_MS_MIN = 250;
-const RESEND_MS_MAX = 2000;
+const RESEND = { firstMs: 250, maxMs: 2000 };
 
 export interface SubmissionRoute {
   readonly self: NodeId;
@@ -86,7 +86,7 @@ export class Submissions {
   #sequence = 0;
   readonly #waiting = { count: 0, bytes: 0 };
   readonly #sent = { count: 0, bytes: 0 };
-  readonly #resend = { sinceMs: 0, delayMs: RESEND_MS_MIN };
+  readonly #resend = { sinceMs: 0, backoff: new Backoff(RESEND) };
   #isFlushDue = false;
   #timer: Timer | undefined;
 
@@ -127,7 +127,7 @@ export class Submissions {
 
   /** The leader has changed, or the session has opened: sends all that is open. */
   resume(): void {
-    this.#resend.delayMs = RESEND_MS_MIN;
+    this.#resend.backoff.reset();
     this.#resendAll();
     this.#scheduleFlush();
   }
@@ -137,7 +137,7 @@ export class Submissions {
     if (header.node !== this.#route.self || header.session !== this.#route.session)
       return undefined;
     this.#resend.sinceMs = this.#clock.monotonicMs();
-    this.#resend.delayMs = RESEND_MS_MIN;
+    this.#resend.backoff.reset();
     const batch = this.#batches.get(header.sequence);
     return batch && ((position, result) => this.#resolve(batch.calls[position]!, result));
   }
@@ -239,9 +239,9 @@ export class Submissions {
       else call.reject(outcomeUnknown(`the command timed out after ${timeoutMs} ms`, why));
     }
     this.#queue = this.#queue.filter(({ isSettled }) => !isSettled);
-    const resend = this.#resend;
-    if (this.#batches.size > 0 && nowMs - resend.sinceMs >= resend.delayMs) {
-      resend.delayMs = Math.min(2 * resend.delayMs, RESEND_MS_MAX);
+    const { sinceMs, backoff } = this.#resend;
+    if (this.#batches.size > 0 && nowMs - sinceMs >= backoff.delayMs) {
+      backoff.next();
       this.#resendAll();
     }
     this.#timer =

@@ -24,6 +24,7 @@
  *    would replace the lost commits.
  */
 import {
+  Backoff,
   type CancelSignal,
   CancelSource,
   type Environment,
@@ -54,8 +55,8 @@ import {
 } from "./commit-source.ts";
 import { type StreamReaderStore } from "./stream-reader-store.ts";
 
-/** The pause after a round without progress starts at `min`, and doubles up to `max`. */
-const PAUSE_MS = { min: 50, max: 2000 } as const;
+/** The pause after a round without progress. */
+const RETRY = { firstMs: 50, maxMs: 2000 };
 /** The longest pause after a failed copy. It is longer because each attempt may move all data over the link. */
 const COPY_PAUSE_MS_MAX = 60_000;
 /**
@@ -122,7 +123,7 @@ export class Puller {
   #first: string | undefined;
   /** Ends the current round, or the pause after it. */
   #round = new CancelSource();
-  #pauseMs = 0;
+  readonly #backoff = new Backoff(RETRY);
   #logged = "";
 
   constructor(deps: PullerDependencies) {
@@ -153,8 +154,8 @@ export class Puller {
       else await this.#runRoundTo(sources(), goal, round.signal);
       if (this.progress.state === "following" || this.progress.state === "copying")
         this.#report({ state: "connecting" });
-      if (data.version !== version) this.#pauseMs = 0;
-      else await sleep(environment.clock, this.#nextPauseMs(), round.signal).catch(ignoreFailure);
+      if (data.version !== version) this.#backoff.reset();
+      else await sleep(environment.clock, this.#backoff.next(), round.signal).catch(ignoreFailure);
     }
     signal.removeEventListener("abort", stop);
     this.#report({ state: "paused" });
@@ -163,14 +164,8 @@ export class Puller {
   /** Ends the current stream or copy, and begins a round at once. @param first Default: the first source. */
   restart(first?: CommitSource): void {
     this.#first = first?.name;
-    this.#pauseMs = 0;
+    this.#backoff.reset();
     this.#round.cancel();
-  }
-
-  #nextPauseMs(): number {
-    const pauseMs = Math.max(this.#pauseMs, PAUSE_MS.min);
-    this.#pauseMs = Math.min(2 * pauseMs, Math.max(PAUSE_MS.max, pauseMs));
-    return pauseMs;
   }
 
   async #runRound(
@@ -270,7 +265,7 @@ export class Puller {
     this.copyProgress = undefined;
     if (failure === undefined || signal.aborted) return failure === undefined;
     this.#report(failureOf(source, failure));
-    this.#pauseMs = Math.min(2 * Math.max(this.#pauseMs, PAUSE_MS.min), COPY_PAUSE_MS_MAX);
+    this.#backoff.next(COPY_PAUSE_MS_MAX);
     return false;
   }
 
@@ -314,7 +309,7 @@ export class Puller {
       throwIfCanceled(signal);
       this.sourceTs = Math.max(this.sourceTs, page.newestTs);
       await data.apply(page, { untilTs, signal, onWait });
-      this.#pauseMs = Math.min(this.#pauseMs, PAUSE_MS.max);
+      this.#backoff.delayMs = Math.min(this.#backoff.delayMs, RETRY.maxMs);
       if (this.progress === following) changed();
       else this.#report(following);
       if ((page.commits.at(-1)?.timestamp ?? 0) >= untilTs) return;

@@ -1,13 +1,15 @@
 import { type Environment } from "@kvs/env";
+import { Backoff } from "@kvs/env/internal";
 import { type ClusterMember, type ClusterStatus } from "@kvs/protocol";
 import { askNode } from "../calls/ask-node.ts";
 
-/** Pause before a member is asked again. It doubles while the member names no gateway, which it may never do. */
-const PAUSE_MS_MIN = 200;
-/** Each question is a connection, and over TLS a login in the audit log. */
-const PAUSE_MS_MAX = 60_000;
+/**
+ * The pause before a member is asked again. It doubles while the member names no gateway, which it
+ * may never do. The limit is long, because each request is a connection, and over TLS an audited login.
+ */
+const PAUSE = { firstMs: 200, maxMs: 60_000 };
 /** A node counts as watched for so long after a step of a stream: long enough for the leader to have asked it. */
-const WATCHED_MS: number = 3 * PAUSE_MS_MAX;
+const WATCHED_MS: number = 3 * PAUSE.maxMs;
 /** The shortest pause between two calls on the leader. */
 const CALL_PAUSE_MS = 1000;
 /** The query of a `GET /cluster` that has the node ask the members soon. */
@@ -17,7 +19,7 @@ interface Entry {
   address: string | undefined;
   /** What was known of the member when it was last asked. After a change it may have restarted with other settings. */
   circumstances: string;
-  pauseMs: number;
+  readonly backoff: Backoff;
   dueMs: number;
   isAsked: boolean;
 }
@@ -88,14 +90,15 @@ export class GatewayFinder {
       const circumstances = [term, member.address, member.isLeader, member.isActive].join();
       const hasChanged = circumstances !== entry.circumstances;
       if (entry.isAsked || (!hasChanged && nowMs < entry.dueMs)) continue;
-      if (hasChanged) entry.pauseMs = PAUSE_MS_MIN;
+      if (hasChanged) entry.backoff.reset();
       entry.circumstances = circumstances;
       void this.#ask(entry, member, clusterId);
     }
   }
 
   #add(id: number): Entry {
-    const entry = { address: undefined, circumstances: "", pauseMs: 0, dueMs: 0, isAsked: false };
+    const backoff = new Backoff(PAUSE);
+    const entry = { address: undefined, circumstances: "", backoff, dueMs: 0, isAsked: false };
     this.#entries.set(id, entry);
     return entry;
   }
@@ -107,9 +110,8 @@ export class GatewayFinder {
     const isMember = status?.clusterId === clusterId && status.nodeName === member.name;
     const address = isMember ? status.gateways?.[this.#name] : undefined;
     if (isMember) entry.address = address;
-    const pauseMs = address === undefined ? entry.pauseMs : PAUSE_MS_MAX;
-    entry.dueMs = this.#environment.clock.monotonicMs() + pauseMs;
-    entry.pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
+    if (address !== undefined) entry.backoff.delayMs = PAUSE.maxMs;
+    entry.dueMs = this.#environment.clock.monotonicMs() + entry.backoff.next();
     this.#changed(isMember && status.isWatched === true);
   }
 }

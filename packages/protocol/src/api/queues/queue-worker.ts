@@ -16,6 +16,7 @@ import {
   type CancelSignal,
   CancelSource,
   type Timer,
+  backoffDelayMs,
   isKvsError,
   randomId,
   sleep,
@@ -357,7 +358,7 @@ export class RunningWorker implements QueueWorker {
     try {
       await claimed.run(this.#handler);
     } catch (error) {
-      const pauseMs = Math.min(backoffMs * 2 ** Math.min(attempt - 1, 32), BACKOFF_MS_MAX);
+      const pauseMs = backoffDelayMs({ firstMs: backoffMs, maxMs: BACKOFF_MS_MAX }, attempt);
       const delayMs = Math.round(pauseMs * (1 + this.#queue.context.random.nextFloat() / 4));
       result = { ...failureOf(claimed, attempts, error), delayMs };
       report(error, claimed.job);

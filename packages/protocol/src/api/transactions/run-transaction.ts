@@ -1,4 +1,5 @@
 import { type Clock, KvsError, type Random, isKvsError, sleep } from "@kvs/env";
+import { backoffDelayMs } from "@kvs/env/internal";
 import type { SlotWaiters } from "./slot-waiters.ts";
 import type { Transaction } from "./transaction.ts";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
@@ -10,9 +11,8 @@ import {
 } from "../../data/transaction-options.ts";
 
 export const DEADLINE_MS_DEFAULT = 30_000;
-/** The longest pause before the second try; it doubles with each. */
-const PAUSE_MS_FIRST = 2;
-const PAUSE_MS_MAX = 500;
+/** The pause before a retry is a random fraction of this delay. */
+const RETRY = { firstMs: 2, maxMs: 500 };
 
 /** What `runTransaction` needs of a transaction. */
 interface Attempt extends Pick<Transaction, "id" | "rollback"> {
@@ -49,7 +49,6 @@ export async function runTransaction<R, T extends Attempt = Transaction>(
   }
   const { deadlineMs = DEADLINE_MS_DEFAULT, attempts, begin } = checkRetryOptions(options);
   const endMs = runner.clock.monotonicMs() + deadlineMs;
-  let pauseMs = PAUSE_MS_FIRST;
   let tx: T | undefined;
   let sendsSingly = false;
   for (let tries = 1; ; tries++) {
@@ -64,8 +63,8 @@ export async function runTransaction<R, T extends Attempt = Transaction>(
       if (!mayRepeat(error) || restMs <= 0 || tries === attempts) throw error;
       // A server whose limits cannot take the writes of `atCommit` together would refuse every attempt.
       sendsSingly ||= error.code === "OVERLOADED" || error.code === "RATE_LIMITED";
-      await pauseAfter(runner, error, pauseMs * runner.random.nextFloat(), restMs);
-      pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
+      const pauseMs = backoffDelayMs(RETRY, tries) * runner.random.nextFloat();
+      await pauseAfter(runner, error, pauseMs, restMs);
     }
   }
 }

@@ -13,6 +13,7 @@
  * 3. A leader of release 0.2.0 would take the build for a user's, so it needs format 25.
  */
 import { FORMAT_25 } from "@kvs/codec/internal";
+import { Backoff } from "@kvs/env/internal";
 import type { BuildFailure, CatalogEntry, StoredIndex } from "../../indexes/catalog.ts";
 import { outdatedIndexes, ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
 import type { SpaceList } from "../../indexes/space-list.ts";
@@ -22,7 +23,7 @@ import type { RowStore } from "../../rows/row-store.ts";
 /** How often the format is checked while it is too old. */
 const FORMAT_CHECK_MS = 1000;
 /** The pause after a failure doubles between these bounds, for as long as the same document is the cause. */
-const PAUSE_MS = { least: 10_000, most: 600_000 } as const;
+const RETRY = { firstMs: 10_000, maxMs: 600_000 };
 /** A pause also lasts at least this many times as long as the failed build, so retries put little load on a large collection. */
 const PAUSE_FACTOR = 10;
 
@@ -57,7 +58,7 @@ export class GeoRebuilder {
   readonly #space: number;
   /** By the space of the outdated index. */
   readonly #attempts = new Map<number, Attempt>();
-  #pauseMs: number = PAUSE_MS.least;
+  readonly #backoff = new Backoff(RETRY);
 
   /** @param space The space of the collection. */
   constructor(rows: RowStore, spaces: SpaceList, space: number) {
@@ -85,7 +86,8 @@ export class GeoRebuilder {
     const attempt = this.#attempts.get(space);
     if (!isBeingRebuilt(entry, space)) {
       if (attempt !== undefined) {
-        const retryAtMs = attempt.retryAtMs ?? nowMs + this.#nextPauseMs(nowMs - attempt.startedMs);
+        const leastMs = PAUSE_FACTOR * (nowMs - attempt.startedMs);
+        const retryAtMs = attempt.retryAtMs ?? nowMs + Math.max(this.#backoff.next(), leastMs);
         this.#attempts.set(space, { ...attempt, retryAtMs });
         if (nowMs < retryAtMs) return retryAtMs - nowMs;
       }
@@ -97,12 +99,6 @@ export class GeoRebuilder {
     if (attempt === undefined || attempt.retryAtMs !== undefined)
       this.#attempts.set(space, { startedMs: nowMs });
     return Infinity;
-  }
-
-  #nextPauseMs(buildMs: number): number {
-    const pauseMs = this.#pauseMs;
-    this.#pauseMs = Math.min(2 * pauseMs, PAUSE_MS.most);
-    return Math.max(pauseMs, PAUSE_FACTOR * buildMs);
   }
 
   /** A failure is logged once, and not for each retry that meets it again. */
@@ -119,7 +115,7 @@ export class GeoRebuilder {
         "an outdated geospatial index could not be rebuilt, so queries read all of its documents; " +
         "correct or delete the document, and the rebuild will be retried";
       this.#rows.trace.event("warn", "query.index", message, failure);
-      this.#pauseMs = PAUSE_MS.least;
+      this.#backoff.reset();
     }
     this.status = { outdatedCount: outdated.length, failures };
   }

@@ -31,6 +31,7 @@
  */
 import { crc32, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, type Timer, isKvsError } from "@kvs/env";
+import { Backoff } from "@kvs/env/internal";
 import {
   type ClusterStatus,
   type Founder,
@@ -44,8 +45,7 @@ import { type NodeFile, type NodeIdentity } from "./node-file.ts";
 import { type Roster } from "./roster.ts";
 
 /** Pause between two rounds of questions: short after a change, longer while nothing changes. */
-const ROUND_MS_MIN = 20;
-const ROUND_MS_MAX = 500;
+const ROUND_PAUSE = { firstMs: 20, maxMs: 500 };
 /** After this time a founder logs which nodes it is waiting for. */
 const PATIENCE_MS = 3000;
 /** The disk id that is listed for a founder that has no disk id and holds no data. */
@@ -93,7 +93,7 @@ export class Founding {
   readonly #beganMs: number;
   /** The founders that the last round found. This node reports them to the others. */
   #known: readonly Founder[] = [];
-  #delayMs = ROUND_MS_MIN;
+  readonly #backoff = new Backoff(ROUND_PAUSE);
   #timer: Timer | undefined;
   #ending: Promise<void> | undefined;
   #isClosed = false;
@@ -119,7 +119,7 @@ export class Founding {
   }
 
   #schedule(): void {
-    this.#timer = this.#deps.environment.clock.schedule(this.#delayMs, () => {
+    this.#timer = this.#deps.environment.clock.schedule(this.#backoff.delayMs, () => {
       void this.#ask().catch((error: unknown) => {
         if (this.#isClosed) return;
         if (isKvsError(error) && error.retryable) this.#schedule(); // a full disk may have space later
@@ -146,7 +146,8 @@ export class Founding {
     }
     this.#known = founders;
     if (!isComplete) this.#tell(answers);
-    this.#delayMs = isNews || isComplete ? ROUND_MS_MIN : Math.min(2 * this.#delayMs, ROUND_MS_MAX);
+    if (isNews || isComplete) this.#backoff.reset();
+    else this.#backoff.next();
     this.#schedule();
   }
 

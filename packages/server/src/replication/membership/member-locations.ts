@@ -1,4 +1,5 @@
 import { type Environment } from "@kvs/env";
+import { Backoff } from "@kvs/env/internal";
 import { type ClusterStatus, type NodeLocation } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { askNode } from "../../calls/ask-node.ts";
@@ -11,8 +12,7 @@ import { type Roster } from "./roster.ts";
  */
 const LOCATE = /^locate=(\d{1,15})$/;
 /** The pause between two calls to the same leader doubles, because the leader may be unable to reach the member. */
-const CALL_PAUSE_MS_MIN = 1000;
-const CALL_PAUSE_MS_MAX = 30_000;
+const CALL_PAUSE = { firstMs: 1000, maxMs: 30_000 };
 
 /**
  * Brings each node's location from its settings into the member list, which only the leader writes:
@@ -35,7 +35,8 @@ export class MemberLocations {
   readonly #asked = new Set<NodeId>();
   /** Answers that the list does not have yet. */
   readonly #answers = new Map<NodeId, NodeLocation>();
-  #call = { term: 0, dueMs: 0, pauseMs: CALL_PAUSE_MS_MIN };
+  readonly #backoff = new Backoff(CALL_PAUSE);
+  #call = { term: 0, dueMs: 0 };
 
   constructor(environment: Environment, node: RaftNode, roster: Roster) {
     this.#environment = environment;
@@ -61,10 +62,8 @@ export class MemberLocations {
     const nowMs = this.#environment.clock.monotonicMs();
     const isSameLeader = this.#call.term === core.term;
     if (isSameLeader && nowMs < this.#call.dueMs) return;
-    const pauseMs = isSameLeader
-      ? Math.min(2 * this.#call.pauseMs, CALL_PAUSE_MS_MAX)
-      : CALL_PAUSE_MS_MIN;
-    this.#call = { term: core.term, dueMs: nowMs + pauseMs, pauseMs };
+    if (!isSameLeader) this.#backoff.reset();
+    this.#call = { term: core.term, dueMs: nowMs + this.#backoff.next() };
     void askNode(this.#environment, address, `locate=${roster.self}`);
   }
 

@@ -1,4 +1,4 @@
-import { type Environment, type Timer, shuffle } from "@kvs/env/internal";
+import { Backoff, type Environment, type Timer, shuffle } from "@kvs/env/internal";
 import { type ClusterStatus, type Founder } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { askNode } from "../../calls/ask-node.ts";
@@ -7,8 +7,7 @@ import { type Quorum } from "./quorum.ts";
 import { type Roster } from "./roster.ts";
 
 /** Pause between two searches: short at first, longer while nothing is found. */
-const LOOK_MS_MIN = 500;
-const LOOK_MS_MAX = 5000;
+const LOOK_PAUSE = { firstMs: 500, maxMs: 5000 };
 /** Addresses that are remembered: those of the largest cluster, before and after a move. */
 const HINTS_MAX = 200;
 const ADDRESS = /^[\w.:[\]-]+:\d{1,5}$/;
@@ -51,7 +50,7 @@ export interface PeerFinderDependencies {
 export class PeerFinder {
   readonly #deps: PeerFinderDependencies;
   readonly #hints = new Set<string>();
-  #delayMs = LOOK_MS_MIN;
+  readonly #backoff = new Backoff(LOOK_PAUSE);
   #missedLooks = 0;
   #told = "";
   #timer: Timer | undefined;
@@ -67,7 +66,7 @@ export class PeerFinder {
   hint(address: string): void {
     if (this.#hints.has(address) || !ADDRESS.test(address)) return;
     this.#hints.add(address);
-    this.#delayMs = LOOK_MS_MIN;
+    this.#backoff.reset();
     if (this.#hints.size <= HINTS_MAX) return;
     for (const oldest of this.#hints) {
       this.#hints.delete(oldest);
@@ -82,7 +81,7 @@ export class PeerFinder {
   }
 
   #schedule(): void {
-    this.#timer = this.#deps.environment.clock.schedule(this.#delayMs, () => {
+    this.#timer = this.#deps.environment.clock.schedule(this.#backoff.delayMs, () => {
       this.#looking = this.#look().then(() => {
         if (!this.#isClosed) this.#schedule();
       });
@@ -94,7 +93,7 @@ export class PeerFinder {
     const missing = this.#missing();
     this.#missedLooks = missing.size === 0 ? 0 : this.#missedLooks + 1;
     if (missing.size === 0) {
-      this.#delayMs = LOOK_MS_MIN;
+      this.#backoff.reset();
       return;
     }
     const present = roster.members.filter(({ id }) => !missing.has(id));
@@ -113,7 +112,8 @@ export class PeerFinder {
     );
     if (this.#isClosed) return;
     const hasMoved = this.#note(missing, answers);
-    this.#delayMs = hasMoved ? LOOK_MS_MIN : Math.min(2 * this.#delayMs, LOOK_MS_MAX);
+    if (hasMoved) this.#backoff.reset();
+    else this.#backoff.next();
     this.#greetLeader(answers);
     if (!hasMoved) this.#tell(missing, answers);
   }
