@@ -18,8 +18,7 @@ const OTHER_FILES: readonly (readonly [bytes: readonly number[], advice: string]
 /**
  * The text of a file in UTF-8, whatever it was written in.
  *
- * @param encoding As the Encoding Standard calls it. Default: UTF-16 if it begins so, as files that Windows
- *   calls Unicode do, else UTF-8.
+ * @param encoding As the Encoding Standard calls it. Default: UTF-16 with a byte order mark, or UTF-8.
  * @throws {TransferFailure} if there is no such encoding, or the file is no text.
  */
 export async function* asUtf8(
@@ -32,7 +31,7 @@ export async function* asUtf8(
     const isIt = bytes.every((byte, at) => begun.head[at] === byte);
     if (isIt) throw new TransferFailure(`${path} is not a text file: ${advice}`);
   }
-  const decoder = decoderOf(encoding ?? encodingOf(begun.head));
+  const decoder = decoderOf(encoding ?? encodingOf(begun.head, path));
   if (decoder.encoding === "utf-8") {
     yield* begun.chunks; // a byte that is none spoils only its own record
     return;
@@ -50,10 +49,13 @@ export async function* asUtf8(
   }
 }
 
-function encodingOf([first = 1, second = 1]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
-  return "utf-8";
+function encodingOf(head: Uint8Array, path: string): string {
+  if (head[0] === 0xff && head[1] === 0xfe) return "utf-16le";
+  if (head[0] === 0xfe && head[1] === 0xff) return "utf-16be";
+  if (!head.subarray(0, HEAD_BYTES).includes(0)) return "utf-8";
+  throw new TransferFailure(
+    `${path} has zero bytes, like UTF-16 without a byte order mark; pass --encoding utf-16le or utf-16be`,
+  );
 }
 
 function decoderOf(encoding: string): InstanceType<typeof TextDecoder> {

@@ -68,11 +68,13 @@ test("text of Windows is known by its first bytes, or by what the caller says", 
   expect(await documents("people.csv", CSV)).toEqual(ADA_AND_EVE);
   expect(await documents("people.CSV", `\uFEFF${CSV}`)).toEqual(ADA_AND_EVE);
   expect(await documents("people.csv", wide)).toEqual(ADA_AND_EVE);
-  expect(await documents("people.csv", wide.subarray(2))).toEqual(ADA_AND_EVE);
-  expect(await documents("people.csv", Buffer.from(wide).swap16())).toEqual(ADA_AND_EVE);
-  expect(await documents("people.json", Buffer.from(`[${LINES.join(",")}]`, "utf16le"))).toEqual(
+  expect(await documents("people.csv", wide.subarray(2), { encoding: "utf-16le" })).toEqual(
     ADA_AND_EVE,
   );
+  expect(await documents("people.csv", Buffer.from(wide).swap16())).toEqual(ADA_AND_EVE);
+  expect(
+    await documents("people.json", Buffer.from(`\uFEFF[${LINES.join(",")}]`, "utf16le")),
+  ).toEqual(ADA_AND_EVE);
   expect(await documents("people.tsv", CSV.replaceAll(",", "\t"))).toEqual(ADA_AND_EVE);
   const old = Buffer.from(CSV, "latin1");
   expect(await documents("people.csv", old, { encoding: "windows-1252" })).toEqual(ADA_AND_EVE);
@@ -82,6 +84,8 @@ test("text of Windows is known by its first bytes, or by what the caller says", 
 test.each([
   ["people.csv", Buffer.from("504b030414000600", "hex"), /it is a workbook or a ZIP file; save/],
   ["people.jsonl", Buffer.from("1f8b0800", "hex"), /it is compressed; unpack it: gunzip -c/],
+  ["people.csv", Buffer.from(CSV, "utf16le"), /UTF-16 without a byte order mark.*--encoding/],
+  ["people.json", Buffer.from("[{}]", "utf16le").swap16(), /UTF-16 without a byte order mark/],
   ["people.csv", LINES.join("\n"), /people.csv contains JSON, not CSV; pass --format json/],
   ["people.csv", "<!DOCTYPE html><p>", /contains HTML or XML, not CSV/],
   [

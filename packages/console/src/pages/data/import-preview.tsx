@@ -34,7 +34,7 @@ const TYPES: readonly { value: ColumnType; title: string }[] = [
 ];
 const AUTOMATIC = { value: "", title: "Automatic" } as const;
 const ENCODINGS =
-  "utf-8 utf-16le windows-1252 windows-1250 windows-1251 macintosh shift_jis gbk big5 euc-kr".split(
+  "utf-8 utf-16le utf-16be windows-1252 windows-1250 windows-1251 macintosh shift_jis gbk big5 euc-kr".split(
     " ",
   );
 
