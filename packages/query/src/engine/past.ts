@@ -5,6 +5,7 @@
  * moment for the present: dropped and renamed collections are there, values expire by its time, and nothing that the engine
  * keeps in memory for the present is read or replaced.
  */
+import { isoOf } from "@kvs/codec/internal";
 import { sleep } from "@kvs/env";
 import {
   type Batches,
@@ -28,7 +29,6 @@ import { KeyRows } from "../execution/key-rows.ts";
 import { SpaceList } from "../indexes/space-list.ts";
 import { readTimelines } from "../indexes/stored-timelines.ts";
 import { Expiry } from "../rows/expiry.ts";
-import { isoTime } from "../rows/iso-time.ts";
 import { type RowSource, RowStore, type RowStoreDependencies } from "../rows/row-store.ts";
 import { StoredAnswers } from "../rows/stored-answers.ts";
 import { RowExecutor } from "./row-executor.ts";
@@ -261,11 +261,11 @@ function historyOff(): Error {
 }
 
 function tooOld(at: Timestamp, { windowMs, oldestVersion, oldestMs }: HistoryStatus): Error {
-  const oldest = `the oldest available time is ${isoTime(oldestMs)} (version ${oldestVersion})`;
+  const oldest = `the oldest available time is ${isoOf(oldestMs)} (version ${oldestVersion})`;
   const cause =
     at > 0 && at < MILLISECONDS_MAX
       ? `version ${at} is older than the retained history (a number means a version; pass a Date for a time)`
-      : `${at === 0 ? "the requested time" : isoTime(timestampToMs(at))} is older than the retained history`;
+      : `${at === 0 ? "the requested time" : isoOf(timestampToMs(at))} is older than the retained history`;
   const details = { windowMs, oldestVersion, oldestMs };
   return protocolError("MOMENT_TOO_OLD", `${cause}; ${oldest}`, { details });
 }
@@ -278,6 +278,6 @@ function ofLostCommit(at: Timestamp): Error {
 }
 
 function inFuture(at: Timestamp, nowMs: number): Error {
-  const message = `${isoTime(timestampToMs(at))} is in the future; the database's current time is ${isoTime(nowMs)}`;
+  const message = `${isoOf(timestampToMs(at))} is in the future; the database's current time is ${isoOf(nowMs)}`;
   return protocolError("MOMENT_IN_FUTURE", message, { details: { nowMs: Math.floor(nowMs) } });
 }

@@ -5,6 +5,7 @@ import {
   compareValues,
   decodeDocument,
   encodeDocument,
+  isoOf,
   toPlain,
 } from "@kvs/codec/internal";
 import { type Soon, andThen, ignoreFailure } from "@kvs/env/internal";
@@ -42,7 +43,6 @@ import {
   splitCheckedSoon,
   splitReplacementSoon,
 } from "../rows/document-input.ts";
-import { isoTime } from "../rows/iso-time.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { decodeDocumentRow, rowKey, spaceOfRow, storedDocument } from "../rows/rows.ts";
 import { type DocumentChange, PartSize } from "../rows/write-parts.ts";
@@ -266,7 +266,7 @@ export class DocumentRows {
     const { id: _id, rest: data } = hasId
       ? await splitCheckedSoon(stored, this.rows.budget)
       : { id, rest: stored };
-    const head = { _id, _version, _timestamp: isoTime(timestampToMs(found.version)) };
+    const head = { _id, _version, _timestamp: isoOf(timestampToMs(found.version)) };
     if (decodes !== true) return { data: objectWith(head, "data", data) };
     return { data, whole: { ...head, _id: toPlain(_id!), data: decodeDocument(data) } };
   }
