@@ -23,7 +23,7 @@ const TIERS = [
 
 /** The packages whose lines and branches `pnpm coverage` requires to be covered to 90 %. */
 const CORE_PACKAGES =
-  "btree client codec geo http level mongodb pager protocol query search series server sim txn vector wal".split(
+  "archive btree client codec geo http level mongodb pager protocol query raft search series server sim txn vector wal".split(
     " ",
   );
 
