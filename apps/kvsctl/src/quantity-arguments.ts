@@ -1,5 +1,5 @@
 /** Parsers for durations and sizes on the command line. */
-import { durationMsOf } from "@kvs/env/internal";
+import { durationMsOf, sizeBytesOf } from "@kvs/env/internal";
 import { InvalidArgumentError } from "commander";
 
 const UNIT_MS = { milliseconds: 1, seconds: 1000, minutes: 60_000, days: 86_400_000 } as const;
@@ -21,23 +21,13 @@ export function durationIn(unit: keyof typeof UNIT_MS): (text: string) => number
   };
 }
 
-/**
- * Parses a size such as `500MB` into bytes. As in the server's settings, units are powers of 1024.
- * A fraction of a byte, such as `1.5`, is rejected, because its unit was probably forgotten.
- */
 export function size(text: string): number {
-  if (/^\d+\.\d+ ?b?$/i.test(text))
-    throw new InvalidArgumentError(
-      "It must be a whole number of bytes, or have a unit, such as 1.5GB.",
-    );
-  return quotaSize(text);
+  const bytes = sizeBytesOf(text);
+  if (bytes !== undefined) return bytes;
+  throw new InvalidArgumentError("It must be a size such as 500MB, or a whole number of bytes.");
 }
 
 /** Parses a size like `size`, but rounds a fraction of a byte up, as the released tenant quotas do. */
 export function quotaSize(text: string): number {
-  const [, amount, unit = ""] =
-    /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/.exec(text.toLowerCase()) ?? [];
-  const bytes = Math.ceil(Number(amount) * 1024 ** ["", "k", "m", "g", "t"].indexOf(unit));
-  if (Number.isSafeInteger(bytes)) return bytes;
-  throw new InvalidArgumentError("It must be a size such as 500MB or 1GB.");
+  return size(text.replace(/^\d+\.\d+(?= ?b?$)/i, (bytes) => String(Math.ceil(Number(bytes)))));
 }

@@ -100,7 +100,7 @@ test("a server is copied while it is written to, and the copy is a server of its
   await db.close();
 
   expect(copied).toMatchObject({ exitCode: 0, stderr: "" });
-  expect(copied.stdout).toMatch(/^backed up all databases to all\.copy \([\d.]+ [kM]B\)\n/);
+  expect(copied.stdout).toMatch(/^backed up all databases to all\.copy \([\d.]+ [KM]B\)\n/);
   expect(await run("backup", "create", "all.copy")).toMatchObject({ exitCode: 1, stdout: "" });
   expect(readdirSync(folder).filter((name) => name.startsWith("all.copy"))).toEqual(["all.copy"]);
   const bytes = readFileSync(join(folder, "all.copy"));

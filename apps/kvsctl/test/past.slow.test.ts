@@ -20,7 +20,7 @@ test("kvsctl and HTTP read the past of a server", async () => {
   expect(await lines("count", "orders", "--at", "now")).toEqual(["2"]);
   expect((await run("count", "orders", "--at", "2h ago")).stderr).toMatch(/oldest available time/);
   expect((await lines("stats")).join()).toMatch(
-    /history starts at.*history on disk\W+0\.0 MB of 1073\.7 MB/,
+    /history starts at.*history on disk\W+[\d.]+ K?B of 1 GB/,
   );
   expect(await (await get(`${version}`)).json()).toBe("open");
   expect((await get("2025-03-01T12:00+01:00")).status).toBe(410);

@@ -22,7 +22,7 @@ test.each([
   "change-log set --max-bytes 1.5",
   "user set-limits ada --limit bytesPerSecond=1.5",
 ])("`%s` is rejected, because it is a fraction of a byte", (line) => {
-  expect(() => parseOnly(line)).toThrow("must be a whole number of bytes");
+  expect(() => parseOnly(line)).toThrow("or a whole number of bytes");
 });
 
 test("a tenant's quota still rounds a fraction of a byte up", () => {

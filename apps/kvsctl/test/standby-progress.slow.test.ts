@@ -72,7 +72,7 @@ async function promoteWhile(condition: Condition): Promise<Ending> {
 }
 
 test("promote shows what its node waits for, and outlasts its deadline, although it reaches no node that copies", async () => {
-  const cause = "the promotion is waiting for w1 (1.0 of about 9.0 MB) to catch up";
+  const cause = "the promotion is waiting for w1 (1 MB of about 9 MB) to catch up";
 
   const { stdout, stderr } = await promoteWhile({ state: "promoting", cause });
 

@@ -112,7 +112,7 @@ test("recover does what the next start would, once, and refuses data in use", as
   const first = await run("recover");
   expect(first).toMatchObject({ exitCode: 0, stderr: "" });
   expect(first.stdout).toMatch(/^recovered \.\/kvs-data in [\d.]+ s\n/);
-  expect(first.stdout).toMatch(/log read: [\d.]+ MiB, \d+ records\n/);
+  expect(first.stdout).toMatch(/log read: [\d.]+ [KM]?B, \d+ records\n/);
   const second: unknown = JSON.parse((await run("recover", "--json")).stdout);
   expect(second).toMatchObject({ wasClean: true, undoneBatches: 0 });
 
@@ -201,5 +201,5 @@ test("get has the last write of a killed server, and changes none of its files",
 test("compact says how much the node gave back", async () => {
   await start();
 
-  expect((await run("compact")).stdout).toMatch(/^\S+ freed \d+\.\d MB\n$/);
+  expect((await run("compact")).stdout).toMatch(/^\S+ freed [\d.]+ [KM]?B\n$/);
 });

@@ -22,7 +22,7 @@ test("a form sends only the quotas that were changed, and 0 for one that was emp
   const draft = draftOfQuotas(before);
 
   expect([draft.storageBytes, draft.bytesPerSecond, draft.connections]).toEqual([
-    "3 GiB",
+    "3 GB",
     "1000001",
     "1024",
   ]);

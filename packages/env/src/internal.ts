@@ -66,6 +66,7 @@ export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
 export { pick, randomId, shuffle } from "./random.ts";
 export { RELEASE } from "./release.ts";
 export { parseShortcuts, shortcutNames, shortcutsOf } from "./shortcuts.ts";
+export { formatSize, sizeBytesOf } from "./size.ts";
 export { readFile, replaceFile } from "./small-files.ts";
 export { NOT_SAMPLED, endWith } from "./span.ts";
 export { DONE, type Steps, andThen, awaited, finish, inTurns } from "./steps.ts";

@@ -18,7 +18,7 @@ test("a capped collection and a time series are created, and a point is imported
   await dialog.getByLabel("Maximum size in bytes").fill("102400");
   await dialog.getByLabel("Maximum documents").fill("500");
   await button(dialog, "Create").click();
-  await page.getByText("when it exceeds 100 KiB or 500 documents").waitFor();
+  await page.getByText("when it exceeds 100 KB or 500 documents").waitFor();
   await page.getByRole("link", { name: "plant" }).click();
   await page.getByRole("row", { name: /log capped/ }).waitFor();
   await button(page, "New collection").click();

@@ -105,7 +105,7 @@ test("indexes are created, refused in the server's words, and dropped", async ()
   await row.getByText("ready").waitFor();
   await collection.find({ filter: { customer: "customer-00001" } }).toArray();
   await button(page, "Refresh").click();
-  await expect.poll(() => row.innerText()).toMatch(/unique\s+ready\s+[\d.]+ KiB\s+1\s*$/);
+  await expect.poll(() => row.innerText()).toMatch(/unique\s+ready\s+[\d.]+ KB\s+1\s*$/);
   await checkLook(page, "queries-indexes");
 
   await button(page, "Drop customer_1").click();

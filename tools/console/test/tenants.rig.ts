@@ -28,13 +28,13 @@ test("an administrator takes a tenant from its creation to its end", async () =>
   expect(await shown("MongoDB connection string")).toContain(`mongodb://acme:${password}@`);
   await checkLook(page, "tenants-credentials");
   await submit("Done");
-  await page.getByRole("row", { name: /acme active.*of 1 GiB.*up to 1,000\/s/ }).waitFor();
+  await page.getByRole("row", { name: /acme active.*of 1 GB.*up to 1,000\/s/ }).waitFor();
   expect(await page.content()).not.toContain(password);
 
   await using db = await connect(url);
   await db.kv.put("k", "x".repeat(4090));
   await button("Edit acme").click();
-  expect(await page.getByLabel("Storage").inputValue()).toBe("1 GiB");
+  expect(await page.getByLabel("Storage").inputValue()).toBe("1 GB");
   await page.getByLabel("Storage").fill("2 KB");
   await page.getByLabel("Requests per second").fill("");
   await submit("Save");

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { isKvsError } from "@kvs/env";
+import { formatSize } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import type { Database } from "@kvs/protocol";
 import { wholeCopy, writeCopy } from "@kvs/txn/internal";
@@ -10,7 +11,6 @@ import {
   callersPath,
   withDatabase,
 } from "../invocation.ts";
-import { sizeOf } from "../units.ts";
 
 /** Between two looks at how far it is. */
 const UPDATE_MS = 200;
@@ -35,7 +35,7 @@ export function backup(invocation: Invocation, file: string): Promise<void> {
     }
     const bytes = await writeCopy(createNodeEnvironment(), copy, callersPath(file));
     if (output.isJson) return output.value({ bytes });
-    await output.say(`backed up all databases to ${file} (${sizeOf(bytes)})`);
+    await output.say(`backed up all databases to ${file} (${formatSize(bytes)})`);
     await output.say(`  restore it with: kvsctl backup restore ${file} --data-dir FOLDER`);
   });
 }
@@ -63,7 +63,7 @@ async function* countBytes(
       const nowMs = performance.now();
       if (!isShown || nowMs - shownMs < UPDATE_MS) continue;
       shownMs = nowMs;
-      process.stderr.write(`${CLEAR_LINE}${(bytes / 1e6).toFixed(0)} MB copied`);
+      process.stderr.write(`${CLEAR_LINE}${formatSize(bytes)} copied`);
     }
   } finally {
     if (isShown) process.stderr.write(CLEAR_LINE);

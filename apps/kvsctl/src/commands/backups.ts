@@ -13,12 +13,11 @@ import {
   verifyBackup,
 } from "@kvs/archive";
 import { isoOf } from "@kvs/codec/internal";
-import { isKvsError, withoutCode } from "@kvs/env/internal";
+import { formatSize, isKvsError, withoutCode } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { timestampToMs } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
 import type { Output } from "../output.ts";
-import { sizeOf } from "../units.ts";
 import { KEY_FLAGS, type OfflineFlags, providerOf } from "./encryption.ts";
 
 export interface TargetFlags extends Omit<OfflineFlags, "dataDir"> {
@@ -51,7 +50,7 @@ export function take(invocation: Invocation): Promise<void> {
     if (output.isJson) return output.value(backup);
     const { version, timeline, bytes, storedBytes } = backup;
     await output.line(
-      `a full backup up to version ${version} is complete: ${sizeOf(bytes)}, compressed to ${sizeOf(storedBytes)} (timeline ${timeline})`,
+      `a full backup up to version ${version} is complete: ${formatSize(bytes)}, compressed to ${formatSize(storedBytes)} (timeline ${timeline})`,
     );
   });
 }
@@ -196,7 +195,7 @@ async function printWindow(output: Output, window: RestoreWindow): Promise<void>
   if (window.fullBackups.length > 0) await output.line("full backups:");
   for (const { completedMs, bytes, storedBytes } of window.fullBackups) {
     await output.line(
-      `  ${isoOf(completedMs)}  ${sizeOf(bytes)}, compressed to ${sizeOf(storedBytes)}`,
+      `  ${isoOf(completedMs)}  ${formatSize(bytes)}, compressed to ${formatSize(storedBytes)}`,
     );
   }
   await output.line(
@@ -241,7 +240,7 @@ export class Progress {
     this.show(
       phase === "log"
         ? `log: ${done} of at most ${total} segments`
-        : `full backup: ${sizeOf(done)} of ${sizeOf(total)}`,
+        : `full backup: ${formatSize(done)} of ${formatSize(total)}`,
     );
   };
 

@@ -1,6 +1,6 @@
 /** Databases and collections as a whole, and the settings of the change log. */
 import { toJson } from "@kvs/codec/internal";
-import { durationMsOf } from "@kvs/env/internal";
+import { durationMsOf, formatSize } from "@kvs/env/internal";
 import type {
   ChangeLogStatus,
   ChangeRetention,
@@ -14,7 +14,6 @@ import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 import { type Output, counted } from "../output.ts";
 import { queryOptionsOf } from "./queries.ts";
-import { megabytes } from "../units.ts";
 
 export interface CollectionFlags {
   readonly collation?: string;
@@ -217,7 +216,7 @@ export function setChangeLog(invocation: Invocation, flags: RetentionFlags): Pro
 function printChangeLog(output: Output, status: ChangeLogStatus): Promise<void> {
   const { mode, isOn, bytes, maxBytes, maxAgeMs } = status;
   const hours = Number((maxAgeMs / 3_600_000).toPrecision(4));
-  const size = `${megabytes(bytes)} of at most ${megabytes(maxBytes)}`;
+  const size = `${formatSize(bytes)} of at most ${formatSize(maxBytes)}`;
   const state = `${isOn ? "on" : "off"} (mode ${mode})`;
   return report(
     output,

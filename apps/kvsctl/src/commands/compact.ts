@@ -1,6 +1,6 @@
+import { formatSize } from "@kvs/env/internal";
 import { type CompactOptions } from "@kvs/protocol";
 import { type Invocation, withDatabase } from "../invocation.ts";
-import { megabytes } from "../units.ts";
 
 /** Gives disk space back, and says which nodes that has reached. */
 export function compact(invocation: Invocation, { convert }: CompactOptions): Promise<void> {
@@ -9,7 +9,7 @@ export function compact(invocation: Invocation, { convert }: CompactOptions): Pr
     const result = await database.compact({ convert });
     if (output.isJson) return output.value(result);
     const { bytesFreed, node = "the server", askedNodes } = result;
-    await output.line(`${node} freed ${megabytes(bytesFreed)}`);
+    await output.line(`${node} freed ${formatSize(bytesFreed)}`);
     if (askedNodes.length > 0)
       await output.line(`compacting in the background: ${askedNodes.join(", ")}`);
   });

@@ -1,13 +1,12 @@
 import { createReadStream, existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
-import { CopyOnWriteDisk } from "@kvs/env/internal";
+import { CopyOnWriteDisk, formatSize } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { restoreCopy, storePaths, writeCopy } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedNode } from "./stopped-data.ts";
-import { sizeOf } from "../units.ts";
 
 const READ_BYTES: number = 1 << 20;
 
@@ -20,7 +19,7 @@ export function copy(invocation: Invocation, file: string, flags: OfflineFlags):
     const chunks = store.hotCopy({ bytesPerSecond: Infinity });
     const bytes = await writeCopy(real, chunks, callersPath(file));
     if (invocation.output.isJson) await invocation.output.value({ bytes });
-    else await invocation.output.say(`copied ${flags.dataDir} to ${file} (${sizeOf(bytes)})`);
+    else await invocation.output.say(`copied ${flags.dataDir} to ${file} (${formatSize(bytes)})`);
   });
 }
 

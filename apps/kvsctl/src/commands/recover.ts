@@ -1,3 +1,4 @@
+import { formatSize } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { type RecoveryProgress, type RecoveryReport, Store } from "@kvs/txn";
 import type { Invocation } from "../invocation.ts";
@@ -9,7 +10,6 @@ import { inSeconds } from "../units.ts";
 const RECOVER_MEMORY_BYTES: number = 256 << 20;
 /** Progress is told at most so often. */
 const PROGRESS_MS = 1000;
-const MIB: number = 1 << 20;
 
 /** Recovers a stopped server's data, makes a checkpoint, closes, and prints what there was to do. */
 export async function recover(invocation: Invocation, flags: OfflineFlags): Promise<void> {
@@ -32,7 +32,7 @@ function linesOf(report: RecoveryReport, shown: string): readonly string[] {
   if (wasClean) return [`${shown} was closed cleanly; nothing to recover`];
   return [
     `recovered ${shown} in ${inSeconds(durationMs)}`,
-    `log read: ${(bytes / MIB).toFixed(1)} MiB, ${records} records`,
+    `log read: ${formatSize(bytes)}, ${records} records`,
     `pages brought up to date: ${pages}, with ${opsRedone} changes`,
     `uncommitted batches rolled back: ${undoneBatches}`,
   ];
@@ -44,7 +44,8 @@ function progressReporter(invocation: Invocation): (progress: RecoveryProgress) 
   return ({ phase, doneBytes, totalBytes }) => {
     if (!invocation.output.isTerminal || performance.now() - toldMs < PROGRESS_MS) return;
     toldMs = performance.now();
-    const [done, total] = [doneBytes, totalBytes].map((bytes) => (bytes / MIB).toFixed(0));
-    process.stderr.write(`kvsctl: ${phase}: ${done} of ${total} MiB\n`);
+    process.stderr.write(
+      `kvsctl: ${phase}: ${formatSize(doneBytes)} of ${formatSize(totalBytes)}\n`,
+    );
   };
 }

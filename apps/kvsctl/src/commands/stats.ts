@@ -1,8 +1,9 @@
+import { formatSize } from "@kvs/env/internal";
 import type { HistoryStatus } from "@kvs/protocol";
 import type { Invocation } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { momentOf } from "../version-time.ts";
-import { megabytes, inSeconds } from "../units.ts";
+import { inSeconds } from "../units.ts";
 
 /** Prints what the database holds. */
 export function stats(invocation: Invocation): Promise<void> {
@@ -21,9 +22,9 @@ export function stats(invocation: Invocation): Promise<void> {
         ["collections", figures.collections.join(", ") || "none"],
         ["newest version", figures.version],
         ...(figures.history ? historyRows(figures.history) : []),
-        ["on disk", megabytes(figures.diskBytes)],
-        ["page cache in use", megabytes(figures.memoryBytes)],
-        ["log since checkpoint", megabytes(figures.logBytes)],
+        ["on disk", formatSize(figures.diskBytes)],
+        ["page cache in use", formatSize(figures.memoryBytes)],
+        ["log since checkpoint", formatSize(figures.logBytes)],
         ["open cursors", figures.openCursors],
         ["open transactions", transactions.open],
         ["oldest transaction", inSeconds(transactions.oldestMs)],
@@ -38,9 +39,9 @@ export function stats(invocation: Invocation): Promise<void> {
 
 function historyRows({ oldestVersion, isShortened, bytes, maxBytes }: HistoryStatus): string[][] {
   const cause = isShortened === true ? ", because the history has reached its size limit" : "";
-  const limit = maxBytes === undefined ? "" : ` of ${megabytes(maxBytes)}`;
+  const limit = maxBytes === undefined ? "" : ` of ${formatSize(maxBytes)}`;
   return [
     ["history starts at", momentOf(oldestVersion) + cause],
-    ...(bytes === undefined ? [] : [["history on disk", megabytes(bytes) + limit]]),
+    ...(bytes === undefined ? [] : [["history on disk", formatSize(bytes) + limit]]),
   ];
 }

@@ -1,8 +1,8 @@
 import { text as readText } from "node:stream/consumers";
+import { formatSize } from "@kvs/env/internal";
 import type { TenantCredentials, TenantDescription, TenantQuotas, Tenants } from "@kvs/protocol";
 import { askPerson } from "../ask-person.ts";
 import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
-import { showSize } from "../units.ts";
 
 export interface TenantFlags {
   readonly storage?: number;
@@ -52,8 +52,8 @@ export async function list(invocation: Invocation): Promise<void> {
         tenant.state,
         storageOf(tenant),
         requests,
-        showSize(bytesIn),
-        showSize(bytesOut),
+        formatSize(bytesIn),
+        formatSize(bytesOut),
       ];
     });
     await output.table(["name", "state", "storage", "requests", "in", "out"], rows);
@@ -69,9 +69,9 @@ export async function show(invocation: Invocation, name: string): Promise<void> 
   const { requestsPerSecond: requests, bytesPerSecond, connections, queryMemoryBytes } = quotas;
   const limits = [
     requests && `${requests} requests per second`,
-    bytesPerSecond && `${showSize(bytesPerSecond)} per second`,
+    bytesPerSecond && `${formatSize(bytesPerSecond)} per second`,
     connections && `${connections} connections`,
-    queryMemoryBytes && `${showSize(queryMemoryBytes)} for queries`,
+    queryMemoryBytes && `${formatSize(queryMemoryBytes)} for queries`,
   ];
   return printPairs(invocation, {
     name: tenant.name,
@@ -80,7 +80,7 @@ export async function show(invocation: Invocation, name: string): Promise<void> 
     storage: storageOf(tenant),
     limits: limits.filter(Boolean).join(", ") || "none",
     requests: String(usage.requests),
-    traffic: `${showSize(usage.bytesIn)} in, ${showSize(usage.bytesOut)} out`,
+    traffic: `${formatSize(usage.bytesIn)} in, ${formatSize(usage.bytesOut)} out`,
     stored: `${(usage.storageByteHours / 2 ** 30).toFixed(3)} GB-hours`,
   });
 }
@@ -186,5 +186,5 @@ async function tell(
 }
 
 function storageOf({ storageBytes, quotas: { storageBytes: max } }: TenantDescription): string {
-  return `${showSize(storageBytes)}${max === undefined ? "" : ` of ${showSize(max)}`}`;
+  return `${formatSize(storageBytes)}${max === undefined ? "" : ` of ${formatSize(max)}`}`;
 }

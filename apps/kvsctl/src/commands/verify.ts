@@ -1,5 +1,6 @@
 /** `cluster verify` and `cluster repair`. A run belongs to the server, and these commands only wait for its report. */
 import { isoOf } from "@kvs/codec/internal";
+import { formatSize } from "@kvs/env/internal";
 import {
   type IndexFinding,
   type VerifiedCopy,
@@ -16,7 +17,7 @@ import {
   withDatabase,
 } from "../invocation.ts";
 import { type Output, harmless } from "../output.ts";
-import { duration, sizeOf } from "../units.ts";
+import { duration } from "../units.ts";
 import { Progress } from "./backups.ts";
 
 export interface ClusterVerifyFlags extends Partial<FolderFlags> {
@@ -168,5 +169,5 @@ function verdictText({ verdict, copies }: VerifyReport): string {
 
 function progressText({ progress }: VerifyReport): string {
   const { phase, doneBytes, estimatedBytes } = progress;
-  return `${PHASES[phase]}: ${sizeOf(doneBytes)} of about ${sizeOf(estimatedBytes)}`;
+  return `${PHASES[phase]}: ${formatSize(doneBytes)} of about ${formatSize(estimatedBytes)}`;
 }

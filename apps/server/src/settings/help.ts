@@ -1,7 +1,7 @@
 /** The help of kvs-server: a summary for `--help`, and every setting for `--help-all`. */
-import { assert } from "@kvs/env/internal";
+import { assert, formatSize } from "@kvs/env/internal";
 import { type Command, Option } from "commander";
-import { showSize, showTime } from "./setting-schemas.ts";
+import { showTime } from "./setting-schemas.ts";
 import { SETTINGS, type Setting, type SettingName } from "./settings.ts";
 
 /** The settings that `--help` lists, by heading. Each line must fit in 80 columns. */
@@ -123,7 +123,7 @@ function formatDefault({ flag, fallback }: Setting): string | undefined {
   if (NO_DEFAULT.has(fallback)) return undefined;
   if (typeof fallback === "number" && fallback > 0) {
     if (flag.endsWith("<time>")) return showTime(fallback).replace(" ", "");
-    if (flag.endsWith("<size>")) return showSize(fallback).replace(" ", "");
+    if (flag.endsWith("<size>")) return formatSize(fallback).replace(" ", "");
   }
   return String(fallback);
 }

@@ -1,10 +1,8 @@
 import { existsSync } from "node:fs";
 import { isLocationName, parseOrigin } from "@kvs/server/internal";
-import { durationMsOf } from "@kvs/env/internal";
+import { durationMsOf, formatSize, sizeBytesOf } from "@kvs/env/internal";
 import * as z from "zod/mini";
 
-/** `64MB`, `1.5 GiB`, and as Kubernetes and Docker write them: `512Mi`, `512m`. All are powers of 1024. */
-const SIZE = /^(?:(\d+)\s*b?|(\d+(?:\.\d+)?)\s*([kmgt])i?b?)$/i;
 /** What only a shell expands: `~`, `$HOME`, `${HOME}`, `%APPDATA%`. */
 const OF_SHELLS = /^~(?=[/\\]|$)|\$\{\w+\}|^\$[A-Z_]+(?=[/\\]|$)|^%\w+%/;
 
@@ -72,13 +70,11 @@ export const portOrOff: z.ZodMiniType<number | "off"> = z.transform((value: unkn
 /** Bytes, or a number with a unit: `64MB`. */
 export function size(least: number, most: number, multipleOf = 1): z.ZodMiniType<number> {
   return z.transform((value: unknown, context) => {
-    const [, plain, number = plain, unit = ""] = SIZE.exec(String(value).trim()) ?? [];
-    const power = ["", "k", "m", "g", "t"].indexOf(unit.toLowerCase());
-    const bytes = Math.round(Number(number) * 1024 ** power);
+    const bytes = sizeBytesOf(String(value).trim(), Math.round) ?? Number.NaN;
     if (bytes >= least && bytes <= most && bytes % multipleOf === 0) return bytes;
     const multiple = multipleOf === 1 ? "" : `, a multiple of ${multipleOf}`;
     const range =
-      least === most ? `${least}` : `${showSize(least)} to ${showSize(most)}${multiple}`;
+      least === most ? `${least}` : `${formatSize(least)} to ${formatSize(most)}${multiple}`;
     return fail(
       context,
       `must be a size such as 64MB (${range}), but got ${show(value)}${hintOn(value)}`,
@@ -150,12 +146,6 @@ export function fail(context: z.core.ParsePayload, message: string): never {
 
 function hintOn(value: unknown): string {
   return /\d,\d/.test(String(value)) ? "; use a decimal point, not a comma" : "";
-}
-
-/** Formats a size with a unit: `64 MB`. */
-export function showSize(bytes: number): string {
-  if (bytes >= 1 << 30) return `${bytes / (1 << 30)} GB`;
-  return bytes >= 1 << 20 ? `${bytes / (1 << 20)} MB` : `${bytes / 1024} KB`;
 }
 
 /** Formats a duration with a unit: `60 s`. */

@@ -1,7 +1,6 @@
 /** Numbers and times as every page shows them. The console is in English, so its numbers are, too. */
 const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const SHORT = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
-const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 
 /** 1,234,567 */
 export function formatCount(count: number | bigint): string {
@@ -11,13 +10,6 @@ export function formatCount(count: number | bigint): string {
 /** 1 document, 1,234 documents */
 export function formatDocuments(count: number): string {
   return count === 1 ? "1 document" : `${formatCount(count)} documents`;
-}
-
-/** 1.18 MiB */
-export function formatBytes(bytes: number): string {
-  let power = 0;
-  while (bytes >= 1000 * 1024 ** power && power < BYTE_UNITS.length - 1) power++;
-  return `${SHORT.format(bytes / 1024 ** power)} ${BYTE_UNITS[power]}`;
 }
 
 /** 0.25 ms, 1.5 s, 12 min, 3.5 h, 30 days */

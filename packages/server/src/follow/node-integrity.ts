@@ -13,6 +13,7 @@ import {
   CancelSource,
   type Environment,
   KvsError,
+  formatSize,
   ignoreFailure,
   isKvsError,
   orCanceled,
@@ -33,7 +34,6 @@ const ROUNDS = 3;
 const ROUND_PAUSE_MS = 500;
 /** The least room for the log of the new store, and for `node.json`. */
 const MARGIN_BYTES: number = 4 << 20;
-const MEGABYTE = 1_000_000;
 
 export interface RepairOrder {
   /** Host and port of nodes that agree with the majority, the best first. Default: the sources that the node follows. */
@@ -210,8 +210,8 @@ export class NodeIntegrity {
     const { freeBytes } = await this.#environment.disk.space(path);
     if (freeBytes >= neededBytes) return;
     const message =
-      `the repair needs about ${Math.ceil(neededBytes / MEGABYTE)} MB in addition to the old data, but ` +
-      `the disk that holds "${path}" has only ${Math.floor(freeBytes / MEGABYTE)} MB free; ` +
+      `the repair needs about ${formatSize(neededBytes)} in addition to the old data, but ` +
+      `the disk that holds "${path}" has only ${formatSize(freeBytes)} free; ` +
       "free some space (for example, delete an old evidence-N folder), or replace the node";
     throw new KvsError("DISK_FULL", message, {
       outcome: "none",

@@ -1,4 +1,10 @@
-import { CancelSource, type Environment, type Timer, withoutCode } from "@kvs/env/internal";
+import {
+  CancelSource,
+  type Environment,
+  type Timer,
+  formatSize,
+  withoutCode,
+} from "@kvs/env/internal";
 import { type CatchUpProgress } from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { type CopyProgress } from "../follow/puller.ts";
@@ -14,7 +20,6 @@ const STALL_MS = 8000;
  * arrive while the finished copy is synced and opened.
  */
 const HUNG_MS = 300_000;
-const MEGABYTE = 1_000_000;
 
 export interface CatchUpDependencies {
   readonly environment: Environment;
@@ -158,12 +163,8 @@ export class CatchUp {
   }
 }
 
-/** For example `240.1 of about 900.0 MB`. */
+/** For example `240.1 MB of about 900 MB`. */
 export function describeCopy({ copiedBytes, totalBytes }: CopyProgress): string {
-  const total = totalBytes === undefined ? "" : ` of about ${megabytes(totalBytes)}`;
-  return `${megabytes(copiedBytes)}${total} MB`;
-}
-
-function megabytes(bytes: number): string {
-  return (bytes / MEGABYTE).toFixed(1);
+  const total = totalBytes === undefined ? "" : ` of about ${formatSize(totalBytes)}`;
+  return `${formatSize(copiedBytes)}${total}`;
 }

@@ -78,9 +78,9 @@ test("while nodes catch up, the status has their progress, and further commands 
     expect({ state, version: catchUp?.version }).toEqual({ state: "promoting", version });
     expect(catchUp!.copiedBytes).toBeGreaterThan(0);
     expect(catchUp!.totalBytes).toBeGreaterThan(0);
-    expect(cause).toMatch(/copying the data from b3:5000: [\d.]+ of about [\d.]+ MB/);
+    expect(cause).toMatch(/copying the data from b3:5000: [\d.]+ [KM]?B of about [\d.]+ [KM]B/);
     expect(sites.status("b3")!.cause).toMatch(
-      /^the promotion is waiting for b1 \([\d.]+ of about [\d.]+ MB\), b2 \(.* MB\) to catch up$/,
+      /^the promotion is waiting for b1 \([\d.]+ [KM]?B of about [\d.]+ [KM]B\), b2 \(.* [KM]?B\) to catch up$/,
     );
     const results = await Promise.all([first, ...STANDBY.map((host) => sites.promote(host, true))]);
     expect(new Set(results.map(({ timeline }) => timeline)).size).toBe(1);

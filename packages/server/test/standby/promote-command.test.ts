@@ -157,8 +157,11 @@ describe("the nodes for which a promotion waits", () => {
     [[node("a", 9), node("b", 8), lagging("c")], "c"],
     [[node("a", 9), node("b", 9, { position: undefined }), lagging("c")], "c"],
     [[node("a", 9), node("b", 9, { catchUpTs: 9 }), lagging("c")], "b, c"],
-    [[lagging("b", { copy: { copiedBytes: 1_250_001 } })], "b (1.3 MB)"],
-    [[lagging("b", { copy: { copiedBytes: 0, totalBytes: 9e8 } })], "b (0.0 of about 900.0 MB)"],
+    [[lagging("b", { copy: { copiedBytes: 1_250_001 } })], "b (1.2 MB)"],
+    [
+      [lagging("b", { copy: { copiedBytes: 0, totalBytes: 900 << 20 } })],
+      "b (0 B of about 900 MB)",
+    ],
   ])("are those that catch up, until a majority is at the fork: case %#", (up, names) =>
     simulated(async ({ clock }) => {
       const laggards = new Laggards(clock, 3);

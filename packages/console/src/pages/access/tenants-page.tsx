@@ -1,3 +1,4 @@
+import { formatSize } from "@kvs/env/internal";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";
@@ -8,7 +9,7 @@ import { Button } from "../../ui/button.tsx";
 import { Confirmation, Dialog, FormDialog } from "../../ui/dialog.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { formatBytes, formatCount } from "../../ui/format.ts";
+import { formatCount } from "../../ui/format.ts";
 import { Loaded } from "../../ui/loaded.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
@@ -56,7 +57,7 @@ const COLUMNS: readonly Column<Tenant>[] = [
     cell: ({ storageBytes, quotas: { storageBytes: max } }) => (
       <>
         {max !== undefined && storageBytes >= max && <Badge kind="danger">full</Badge>}{" "}
-        <Used used={formatBytes(storageBytes)} quota={max && `of ${formatBytes(max)}`} />
+        <Used used={formatSize(storageBytes)} quota={max && `of ${formatSize(max)}`} />
       </>
     ),
   },
@@ -72,8 +73,8 @@ const COLUMNS: readonly Column<Tenant>[] = [
     kind: "number",
     cell: ({ usage, quotas: { bytesPerSecond: max } }) => (
       <Used
-        used={`${formatBytes(usage.bytesIn)} in, ${formatBytes(usage.bytesOut)} out`}
-        quota={max && `up to ${formatBytes(max)}/s`}
+        used={`${formatSize(usage.bytesIn)} in, ${formatSize(usage.bytesOut)} out`}
+        quota={max && `up to ${formatSize(max)}/s`}
       />
     ),
   },

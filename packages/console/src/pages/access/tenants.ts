@@ -1,4 +1,5 @@
 /** Tenants as the HTTP API has them, and what the form makes of their quotas. */
+import { formatSize, sizeBytesOf } from "@kvs/env/internal";
 import type { TenantDescription, TenantCredentials, TenantQuotas } from "@kvs/protocol";
 
 export type Tenant = TenantDescription;
@@ -18,15 +19,13 @@ export type QuotaName = keyof typeof QUOTA_FIELDS;
 export type QuotaDraft = Readonly<Record<QuotaName, string>>;
 
 export const QUOTA_NAMES = Object.keys(QUOTA_FIELDS) as readonly QuotaName[];
-const UNITS = ["", "k", "m", "g", "t"];
 
-/** A size is written in the largest unit that keeps it exact. */
+/** A size is written in bytes if a unit would round it. */
 export function draftOfQuotas(quotas: TenantQuotas): QuotaDraft {
   const textOf = (name: QuotaName): string => {
     const max = quotas[name];
     if (max === undefined) return "";
-    const power = isSize(name) ? UNITS.findLastIndex((_, at) => max % 1024 ** at === 0) : 0;
-    return power === 0 ? String(max) : `${max / 1024 ** power} ${UNITS[power]!.toUpperCase()}iB`;
+    return isSize(name) && sizeBytesOf(formatSize(max)) === max ? formatSize(max) : String(max);
   };
   return Object.fromEntries(QUOTA_NAMES.map((name) => [name, textOf(name)])) as QuotaDraft;
 }
@@ -41,17 +40,11 @@ export function changedQuotas(before: TenantQuotas, draft: QuotaDraft): TenantQu
   return Object.fromEntries(all.filter(([name, max]) => max !== (before[name] ?? 0)));
 }
 
-/** As in `kvsctl`, the units are powers of 1024. */
 function quotaOf(name: QuotaName, typed: string): number {
-  const text = typed
-    .trim()
-    .toLowerCase()
-    .replaceAll(/(?<=\d)[, _](?=\d{3}\b)/g, "");
+  const text = typed.trim().replaceAll(/(?<=\d)[, _](?=\d{3}\b)/g, "");
   if (text === "") return 0;
-  const form = isSize(name) ? /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/ : /^(\d+)$/;
-  const [, amount, unit = ""] = form.exec(text) ?? [];
-  const max = Math.ceil(Number(amount) * 1024 ** UNITS.indexOf(unit));
-  if (Number.isSafeInteger(max)) return max;
+  const max = isSize(name) || /^\d+$/.test(text) ? sizeBytesOf(text) : undefined;
+  if (max !== undefined) return max;
   const { title, example } = QUOTA_FIELDS[name];
   const kind = isSize(name) ? "size" : "whole number";
   throw new Error(`the quota "${title}" must be a ${kind} such as ${example}, but got "${typed}"`);

@@ -1,3 +1,4 @@
+import { formatSize } from "@kvs/env/internal";
 import type { BackupOverview } from "@kvs/protocol";
 import { type VNode } from "preact";
 import { messageOf } from "../../api/api-error.ts";
@@ -6,7 +7,7 @@ import { changeQuery, useRoute } from "../../app/route.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { formatBytes, formatDuration, formatTime } from "../../ui/format.ts";
+import { formatDuration, formatTime } from "../../ui/format.ts";
 import { Loaded } from "../../ui/loaded.tsx";
 import { Notice } from "../../ui/notice.tsx";
 import { Page, Section } from "../../ui/page.tsx";
@@ -27,8 +28,8 @@ const LAG_WARN_MS = 10_000;
 const FULL_BACKUPS: readonly Column<RestoreWindow["fullBackups"][number]>[] = [
   { title: "Completed", cell: ({ completedMs }) => formatTime(completedMs) },
   { title: "Timeline", kind: "number", cell: ({ timeline }) => timeline },
-  { title: "Data", kind: "number", cell: ({ bytes }) => formatBytes(bytes) },
-  { title: "Stored", kind: "number", cell: ({ storedBytes }) => formatBytes(storedBytes) },
+  { title: "Data", kind: "number", cell: ({ bytes }) => formatSize(bytes) },
+  { title: "Stored", kind: "number", cell: ({ storedBytes }) => formatSize(storedBytes) },
 ];
 
 export function BackupsPage(): VNode {

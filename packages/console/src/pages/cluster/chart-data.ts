@@ -1,6 +1,7 @@
 /** What the charts show, and the samples of all nodes on one axis of time. */
+import { formatSize } from "@kvs/env/internal";
 import type { NodeSample } from "@kvs/protocol";
-import { formatBytes, formatCount, formatDuration } from "../../ui/format.ts";
+import { formatCount, formatDuration } from "../../ui/format.ts";
 
 /** Nodes take their samples at multiples of this time. */
 export const INTERVAL_MS = 5000;
@@ -37,11 +38,11 @@ export const FIGURES: readonly Figure[] = [
   },
   { name: "lagMs", title: "Age of replicas' data", format: formatDuration, topMin: 100 },
   { name: "processorPercent", title: "CPU, % of one core", format: percent, topMin: 10 },
-  { name: "memoryBytes", title: "Memory", format: formatBytes, topMin: 1 << 20, steps: "binary" },
+  { name: "memoryBytes", title: "Memory", format: formatSize, topMin: 1 << 20, steps: "binary" },
   {
     name: "diskBytes",
     title: "Data on disk",
-    format: formatBytes,
+    format: formatSize,
     topMin: 1 << 20,
     steps: "binary",
   },

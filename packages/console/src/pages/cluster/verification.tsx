@@ -1,3 +1,4 @@
+import { formatSize } from "@kvs/env/internal";
 import {
   type IndexFinding,
   type VerifiedCopy,
@@ -13,7 +14,7 @@ import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
-import { formatBytes, formatCount, formatDuration, formatTime } from "../../ui/format.ts";
+import { formatCount, formatDuration, formatTime } from "../../ui/format.ts";
 import { ErrorNotice } from "../../ui/notice.tsx";
 import { Section } from "../../ui/page.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
@@ -91,7 +92,7 @@ function Running({ progress }: { progress: VerifyProgress }): VNode {
   const { phase, doneBytes, estimatedBytes } = progress;
   return (
     <div class="card row">
-      {PHASES[phase]}: {formatBytes(doneBytes)} of about {formatBytes(estimatedBytes)}
+      {PHASES[phase]}: {formatSize(doneBytes)} of about {formatSize(estimatedBytes)}
       <progress class="grow" aria-label={PHASES[phase]} value={doneBytes / (estimatedBytes || 1)} />
     </div>
   );

@@ -1,4 +1,5 @@
 /** What the lists of databases and of collections share. */
+import { formatSize } from "@kvs/env/internal";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";
@@ -9,7 +10,7 @@ import { hrefOf, navigate } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { FormDialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { formatBytes, formatCount } from "../../ui/format.ts";
+import { formatCount } from "../../ui/format.ts";
 import { type Column } from "../../ui/table.tsx";
 import { KindFields, ORDINARY, optionsOfDraft } from "./collection-kind.tsx";
 import type { CollectionSizes } from "@kvs/protocol";
@@ -69,8 +70,8 @@ export function sizeColumns<Row>(
   });
   return [
     column("Documents", ({ documentCount }) => [documentCount], formatCount),
-    column("Data size", ({ documentBytes }) => [documentBytes], formatBytes),
-    column("Index size", ({ indexBytes }) => Object.values(indexBytes), formatBytes),
+    column("Data size", ({ documentBytes }) => [documentBytes], formatSize),
+    column("Index size", ({ indexBytes }) => Object.values(indexBytes), formatSize),
   ];
 }
 

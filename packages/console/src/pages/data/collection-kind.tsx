@@ -1,10 +1,11 @@
 /** The kind of a collection: as a badge, as a sentence, and as the fields that choose it for a new one. */
+import { formatSize } from "@kvs/env/internal";
 import type { CreateCollectionOptions } from "@kvs/protocol";
 import { type VNode } from "preact";
 import { type CollectionOptions } from "../../api/collection-options.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { SelectField, TextField } from "../../ui/field.tsx";
-import { formatBytes, formatCount, formatDuration } from "../../ui/format.ts";
+import { formatCount, formatDuration } from "../../ui/format.ts";
 
 const KINDS = [
   { value: "ordinary", title: "Ordinary" },
@@ -35,7 +36,7 @@ export function describeKind(options: CollectionOptions): string | undefined {
   }
   if (options.capped === true) {
     const count = max === undefined ? "" : ` or ${formatCount(max)} documents`;
-    return `A capped collection. The oldest documents are deleted when it exceeds ${formatBytes(size)}${count}.`;
+    return `A capped collection. The oldest documents are deleted when it exceeds ${formatSize(size)}${count}.`;
   }
   return options.insertionOrder === true
     ? "This collection keeps its documents in insertion order."

@@ -1,4 +1,5 @@
 import { isKvsError } from "@kvs/env";
+import { formatSize } from "@kvs/env/internal";
 import { type ExistingPolicy, TakenId } from "@kvs/transfer/internal";
 import { type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -9,7 +10,7 @@ import { useLoad } from "../../api/use-load.ts";
 import { hrefOf } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { CheckField, SelectField, TextField } from "../../ui/field.tsx";
-import { formatBytes, formatCount } from "../../ui/format.ts";
+import { formatCount } from "../../ui/format.ts";
 import { Icon } from "../../ui/icon.tsx";
 import { Loading } from "../../ui/loaded.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
@@ -82,7 +83,7 @@ export function ImportForm(props: ImportProps): VNode {
         <span class="muted">
           {chosen === undefined
             ? "CSV, TSV, JSON, JSON Lines or GeoJSON, of any size"
-            : `${formatBytes(chosen.file.size)}. Drop or choose another file to replace it.`}
+            : `${formatSize(chosen.file.size)}. Drop or choose another file to replace it.`}
         </span>
       </label>
       {chosen && (

@@ -1,4 +1,5 @@
 import { type AnyDocument, type DocumentValue, entriesIn, entriesOf } from "@kvs/codec/internal";
+import { formatSize } from "@kvs/env/internal";
 import { type VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { messageOf } from "../../api/api-error.ts";
@@ -9,7 +10,7 @@ import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation } from "../../ui/dialog.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
-import { formatBytes, formatCount, formatTime } from "../../ui/format.ts";
+import { formatCount, formatTime } from "../../ui/format.ts";
 import { Loaded } from "../../ui/loaded.tsx";
 import { Notice } from "../../ui/notice.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
@@ -176,7 +177,7 @@ function columnsOf(drop: (row: IndexRow) => void): Column<IndexRow>[] {
     {
       title: "Size",
       kind: "number",
-      cell: ({ bytes }) => (bytes === undefined ? "" : formatBytes(bytes)),
+      cell: ({ bytes }) => (bytes === undefined ? "" : formatSize(bytes)),
     },
     { title: "Queries", kind: "number", cell: ({ readCount }) => formatCount(readCount) },
     {
