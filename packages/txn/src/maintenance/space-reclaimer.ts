@@ -13,6 +13,7 @@
  * only for the looks, each of which compares a few counters.
  */
 import {
+  Backoff,
   type Clock,
   type Environment,
   type Timer,
@@ -229,9 +230,8 @@ export class IdleLog {
   }
 }
 
-/** The first delay: three looks. */
-const DELAY_MS_MIN = 4000;
-const DELAY_MS_MAX: number = 10 * 60_000;
+/** The first delay is three looks. */
+const DELAY = { firstMs: 4000, maxMs: 10 * 60_000 };
 /** Without a shrink for so long, the delay is the first one again. */
 const MEMORY_MS: number = 60 * 60_000;
 
@@ -241,7 +241,7 @@ const MEMORY_MS: number = 60 * 60_000;
  */
 class ShrinkDelay {
   readonly #clock: Clock;
-  #delayMs = DELAY_MS_MIN;
+  readonly #backoff = new Backoff(DELAY);
   #worthwhileMs: number | undefined;
   #shrunkMs = -Infinity;
 
@@ -252,13 +252,13 @@ class ShrinkDelay {
   /** Call it once for each look. If it returns true, the caller shrinks. */
   isOver(isWorthwhile: boolean): boolean {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#shrunkMs > MEMORY_MS) this.#delayMs = DELAY_MS_MIN;
+    if (nowMs - this.#shrunkMs > MEMORY_MS) this.#backoff.reset();
     this.#worthwhileMs = isWorthwhile ? (this.#worthwhileMs ?? nowMs) : undefined;
-    if (this.#worthwhileMs === undefined || nowMs - this.#worthwhileMs < this.#delayMs)
+    if (this.#worthwhileMs === undefined || nowMs - this.#worthwhileMs < this.#backoff.delayMs)
       return false;
     this.#worthwhileMs = undefined;
     this.#shrunkMs = nowMs;
-    this.#delayMs = Math.min(2 * this.#delayMs, DELAY_MS_MAX);
+    this.#backoff.next();
     return true;
   }
 }

@@ -1,5 +1,12 @@
 import { ByteWriter, FIRST_FORMAT } from "@kvs/codec/internal";
-import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
+import {
+  Backoff,
+  type Environment,
+  Mutex,
+  type Timer,
+  isKvsError,
+  scheduleUpkeep,
+} from "@kvs/env/internal";
 import { PAGE_BYTES, type PageFileHeader, type PageId, type Pager, toPageLsn } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { ensureLastLog, preferredSegmentBytes } from "../log/space-reservation.ts";
@@ -276,9 +283,8 @@ const SLOW_FROM = 1.5;
 const SLOWEST_AT = 3;
 /** each batch waits this long. */
 const DELAY_MS_MAX = 50;
-/** The pause after a failed checkpoint doubles from the first of these to the second. */
-const RETRY_MS = 1000;
-const RETRY_MS_MAX = 60_000;
+/** The pause after a failed checkpoint. */
+const RETRY = { firstMs: 1000, maxMs: 60_000 };
 
 export interface CheckpointScheduleDependencies {
   readonly environment: Environment;
@@ -298,7 +304,7 @@ export class CheckpointSchedule {
   readonly #deps: CheckpointScheduleDependencies;
   #timer: Timer | undefined;
   #isRunning = false;
-  #failureCount = 0;
+  readonly #backoff = new Backoff(RETRY);
   #retryAtMs = -Infinity;
   #isStopped = false;
 
@@ -354,12 +360,11 @@ export class CheckpointSchedule {
     checkpointer
       .run()
       .then(() => {
-        this.#failureCount = 0;
+        this.#backoff.reset();
         this.#retryAtMs = -Infinity;
       })
       .catch((error: unknown) => {
-        const pauseMs = Math.min(RETRY_MS * 2 ** this.#failureCount++, RETRY_MS_MAX);
-        this.#retryAtMs = environment.clock.monotonicMs() + pauseMs;
+        this.#retryAtMs = environment.clock.monotonicMs() + this.#backoff.next();
         const fields = { error: String(error) };
         environment.trace.event("error", "txn.checkpoint", "a checkpoint failed", fields);
       })

@@ -4,6 +4,7 @@ import {
   KvsError,
   type Random,
   aString,
+  backoffDelayMs,
   isKvsError,
   objectWith,
   requireArray,
@@ -16,9 +17,8 @@ import { type CommitLog, appendAndWait } from "../store/commit-log.ts";
 import { type Mutation, encodeBatch } from "../base/batch-format.ts";
 import { type TransactionSource } from "./transaction-context.ts";
 
-/** Pause before a participant that did not answer is told again; it doubles up to the most. */
-const RETRY_MS_FIRST = 20;
-const RETRY_MS_MAX = 2000;
+/** Pause before a participant that did not answer is told again. */
+const RETRY = { firstMs: 20, maxMs: 2000 };
 
 /** A participant in a two-phase commit: a store, or a session with a store. */
 export interface Participant {
@@ -249,15 +249,14 @@ export class TwoPhaseCommit {
   /** Calls until it answers, or what it answers is final. @throws {KvsError} `TXN_PREPARED_DECIDED`. */
   async #repeat(call: () => Promise<unknown>): Promise<void> {
     const { clock, random } = this.#deps;
-    for (let pauseMs = RETRY_MS_FIRST; !this.#isStopped;) {
+    for (let tries = 1; !this.#isStopped; tries++) {
       try {
         await call();
         return;
       } catch (error) {
         if (isKvsError(error, "TXN_UNKNOWN_PREPARED")) return; // it has forgotten, or never knew
         if (isKvsError(error, "TXN_PREPARED_DECIDED")) throw error; // by hand, and for good
-        await sleep(clock, pauseMs * (0.5 + random.nextFloat()));
-        pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX);
+        await sleep(clock, backoffDelayMs(RETRY, tries) * (0.5 + random.nextFloat()));
       }
     }
   }
