@@ -110,8 +110,7 @@ export function notPrimaryError(address: string, isStandby: boolean): KvsError<C
     ? "a standby cluster"
     : "a former primary that was replaced by a promotion";
   const message = `${address} belongs to ${what}; the URL must include a reachable host of the primary`;
-  const options = { outcome: "none", retryable: true, details: { address } } as const;
-  return new KvsError("CONNECTION_FAILED", message, options);
+  return unusableNodeError(address, message);
 }
 
 /** `CONNECTION_FAILED`: the node is a standalone server, and the other hosts are of another cluster. */
@@ -119,14 +118,12 @@ export function otherClusterError(address: string): KvsError<ClientErrorCode> {
   const message =
     `${address} is a single server, but the other hosts belong to a different cluster; all hosts of the URL ` +
     "must belong to one cluster or its standby. If this node has lost its data, replace it";
-  const options = { outcome: "none", retryable: true, details: { address } } as const;
-  return new KvsError("CONNECTION_FAILED", message, options);
+  return unusableNodeError(address, message);
 }
 
 /** `CONNECTION_FAILED`: the node closed a new connection before the client could use it. */
 export function lostWhileOpeningError(address: string): KvsError<ClientErrorCode> {
-  const options = { outcome: "none", retryable: true, details: { address } } as const;
-  return new KvsError("CONNECTION_FAILED", `${address} closed the new connection`, options);
+  return unusableNodeError(address, `${address} closed the new connection`);
 }
 
 /** `CONNECTION_FAILED`: only a standby answers, and the URL names a host that is not known to belong to it. */
@@ -134,6 +131,10 @@ export function primaryMissingError(standby: string, address: string): KvsError<
   const message =
     `${standby} belongs to a standby cluster, and no primary is reachable at ${address}; ` +
     "to read from the standby or to promote it, list only its hosts in the URL";
+  return unusableNodeError(address, message);
+}
+
+function unusableNodeError(address: string, message: string): KvsError<ClientErrorCode> {
   const options = { outcome: "none", retryable: true, details: { address } } as const;
   return new KvsError("CONNECTION_FAILED", message, options);
 }
@@ -176,26 +177,6 @@ function explainRejection(address: string, { details: { status, reason } }: KvsE
     : `the service at ${address} is not a KVS server, or is shutting down; check the host and port`;
 }
 
-/**
- * `CONNECTION_LOST`: the request had been sent, and no answer came.
- *
- * @param what The name of the request's kind.
- */
-export function connectionLostError(
-  what: string,
-  outcome: Outcome,
-  cause: unknown,
-): KvsError<ClientErrorCode> {
-  const known =
-    outcome === "unknown"
-      ? "it may or may not have taken effect, so check the data before you retry"
-      : "it had no effect and can be retried";
-  const message = `the connection was lost before the server responded to the request "${what}"; ${known}`;
-  const isRepeatable = outcome === "none";
-  const options = { outcome, retryable: isRepeatable, cause, details: { request: what } };
-  return new KvsError("CONNECTION_LOST", message, options);
-}
-
 /** The reason for abandoning a silent connection whose node answers over a new one. */
 export function deadConnectionError(): KvsError<ClientErrorCode> {
   const message = "the connection stalled, although the server still responds on a new connection";
@@ -212,12 +193,6 @@ export function nodeRemovedError(): KvsError<ClientErrorCode> {
 export function leaderChangedError(): KvsError<ClientErrorCode> {
   const message = "the node did not respond, and another node is now the leader";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });
-}
-
-/** `CONNECTION_LOST`: a cursor was lost with its connection. */
-export function cursorLostError(cause: unknown): KvsError<ClientErrorCode> {
-  const message = "the cursor's connection was lost; run the query again";
-  return new KvsError("CONNECTION_LOST", message, { outcome: "none", cause });
 }
 
 /** `CONNECTION_LOST` (retryable): the server rolls back the transactions of a lost connection. */

@@ -395,7 +395,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     const sizeBytes = this.#pinned.end(channel);
     if (!channel.isAlive) {
       this.#pinned.forget(channel);
-      return Promise.reject(lostBoundRequestError(transaction, undefined)); // it was never sent
+      return Promise.reject(lostBoundRequestError(transaction)); // it was never sent
     }
     return new Promise<T>((resolve, reject) => {
       const nowMs = this.#environment.clock.monotonicMs();
@@ -556,12 +556,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       }
       hasResponses = true;
       if (reader.code === ResponseStatus.OK) this.#handleResult(request, reader, channel);
-      else
-        this.#handleError(
-          request,
-          this.login.explain(explainUnknownRequest(readError(reader))),
-          redirected,
-        );
+      else this.#handleError(request, reader, redirected);
     }
     if (hasResponses) this.#seenVersion = Math.max(this.#seenVersion, channel.version);
     if (hasPing) this.#nodes.members.handlePingResponse(channel);
@@ -606,23 +601,21 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#pending.resolve(request, value);
   }
 
-  #handleError(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
+  #handleError(request: PendingRequest, reader: FrameReader, redirected: PendingRequest[]): void {
+    const error = this.login.explain(explainUnknownRequest(readError(reader)));
     request.lastError = error;
     if (error.code === "RATE_LIMITED") {
       this.#handleRateLimit(request, error, redirected);
       return;
     }
     if (!this.#isRefusedBehindOther(request, error)) request.attempts++;
-    const isNotLeader = error.code === "NOT_LEADER" && request.channel !== undefined;
+    const isNotLeader = error.code === "NOT_LEADER";
     if (isNotLeader) this.#handleNotLeader(request, error);
     if (error.code === "SESSION_EXPIRED") this.session.markExpired(error.details["session"]);
     if (decideAfterError(request, error) === "fail") {
       // A node of an older release cannot tell whether a newer one has executed the first copy.
       const isUnknown = request.isInDoubt && UNKNOWN_REQUEST_CODES.has(error.code);
-      this.#pending.reject(
-        request,
-        isUnknown ? lostRequestError(request, error, "unknown") : error,
-      );
+      this.#pending.reject(request, isUnknown ? lostRequestError(request, error) : error);
       return;
     }
     if (error.outcome === "unknown") request.isInDoubt = request.isNumbered;
@@ -711,10 +704,10 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     for (const request of this.#pending.all()) {
       if (request.channel !== channel || !isAffected(request)) continue;
       request.lastError = cause;
-      if (decideAfterLoss(request, true) === "again") {
+      if (decideAfterLoss(request) === "again") {
         request.isInDoubt = request.isNumbered;
         retries.push(request);
-      } else this.#pending.reject(request, lostRequestError(request, cause, "unknown"));
+      } else this.#pending.reject(request, lostRequestError(request, cause));
     }
     this.#sendInOrder(retries, channel);
   }
@@ -730,8 +723,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     if (error.retryable) return;
     for (const request of this.#pending.all()) {
       if (request.channel !== undefined) continue;
-      const known = request.isInDoubt ? lostRequestError(request, error, "unknown") : error;
-      this.#pending.reject(request, known);
+      this.#pending.reject(request, request.isInDoubt ? lostRequestError(request, error) : error);
     }
   }
 

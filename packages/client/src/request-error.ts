@@ -1,7 +1,9 @@
-import { type KvsError, isKvsError } from "@kvs/env";
+import { KvsError, isKvsError } from "@kvs/env";
 import { protocolError, requestKind } from "@kvs/protocol/internal";
-import { connectionLostError, cursorLostError, transactionLostError } from "./client-error.ts";
+import { transactionLostError } from "./client-error.ts";
 import { type PendingRequest } from "./pending-request.ts";
+
+const CHECK_THE_DATA = "it may or may not have taken effect, so check the data before you retry";
 
 /** The error of a request that missed its deadline. One that still waited for a rate or for room fails as the server refused. */
 export function timeoutError(
@@ -22,18 +24,12 @@ export function timeoutError(
   return protocolError("DEADLINE_EXCEEDED", message, { outcome, details, cause });
 }
 
-/**
- * The error of a request whose connection was lost.
- *
- * @param outcome Applies to writes.
- */
-export function lostRequestError(
-  { kind, transaction }: PendingRequest,
-  cause: KvsError,
-  outcome: "none" | "unknown",
-): KvsError {
+/** The error of a request that was sent, got no response, and cannot be retried. */
+export function lostRequestError({ kind, transaction }: PendingRequest, cause: KvsError): KvsError {
   if (kind.isBound && !kind.isWrite) return lostBoundRequestError(transaction, cause);
-  return connectionLostError(kind.name, outcome, cause);
+  const message = `the connection was lost before the server responded to the request "${kind.name}"; ${CHECK_THE_DATA}`;
+  const details = { request: kind.name };
+  return new KvsError("CONNECTION_LOST", message, { outcome: "unknown", cause, details });
 }
 
 /** How a server refuses a request that it does not know: alone, or inside another request. */
@@ -60,13 +56,10 @@ export function malformedResponseError({ kind }: PendingRequest, cause: unknown)
 }
 
 /** The error of a cursor or transaction that was lost with its connection. */
-export function lostBoundRequestError(
-  transaction: string | undefined,
-  cause: KvsError | undefined,
-): KvsError {
-  return transaction === undefined
-    ? cursorLostError(cause)
-    : transactionLostError(transaction, cause);
+export function lostBoundRequestError(transaction: string | undefined, cause?: KvsError): KvsError {
+  if (transaction !== undefined) return transactionLostError(transaction, cause);
+  const message = "the cursor's connection was lost; run the query again";
+  return new KvsError("CONNECTION_LOST", message, { outcome: "none", cause });
 }
 
 /** The error of a request beyond `requestsMax` or `bytesMax`. */
@@ -78,8 +71,7 @@ export function tooManyPendingError(requests: number, bytes: number): Error {
 }
 
 function describeOutcome({ transaction }: PendingRequest, outcome: "none" | "unknown"): string {
-  if (outcome === "unknown")
-    return "it may or may not have taken effect, so check the data before you retry";
+  if (outcome === "unknown") return CHECK_THE_DATA;
   if (transaction === undefined) return "it had no effect and can be retried";
   return `transaction ${transaction} was rolled back`;
 }

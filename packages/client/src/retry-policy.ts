@@ -41,10 +41,9 @@ export interface RetryState {
 }
 
 /** What to do with a request whose connection was lost. */
-export function decideAfterLoss(request: RetryState, wasSent: boolean): RetryDecision {
-  const { kind, isNumbered } = request;
+export function decideAfterLoss({ kind, isNumbered }: RetryState): RetryDecision {
   if (kind.isBound) return "fail";
-  return wasSent && kind.isWrite && !isNumbered ? "fail" : "again";
+  return kind.isWrite && !isNumbered ? "fail" : "again";
 }
 
 /** What to do with a request that was answered with an error. */

@@ -23,7 +23,7 @@ export const mutants = [
     id: "client.retry-unknown-writes",
     breaks: "a write that may have happened is sent again without a number",
     file: "packages/client/src/dispatcher.ts",
-    find: 'if (decideAfterLoss(request, true) === "again") {',
+    find: 'if (decideAfterLoss(request) === "again") {',
     replace: "if (!request.kind.isBound) {",
     tests: {
       "packages/client/test/faults.slow.test.ts": "connections that break: each write happens once",
@@ -32,9 +32,9 @@ export const mutants = [
   {
     id: "client.deny-unknown",
     breaks: "a write whose answer was lost is said not to have happened",
-    file: "packages/client/src/dispatcher.ts",
-    find: 'lostRequestError(request, cause, "unknown")',
-    replace: 'lostRequestError(request, cause, "none")',
+    file: "packages/client/src/request-error.ts",
+    find: '{ outcome: "unknown", cause, details }',
+    replace: '{ outcome: "none", retryable: true, cause, details }',
     tests: {
       "packages/client/test/faults.slow.test.ts": "connections that break: each write happens once",
       "packages/client/test/transaction-faults.slow.test.ts":

@@ -19,20 +19,22 @@ function asked(kind: RequestKind, known: Partial<RetryState> = {}): RetryState {
   return { kind, attempts: 1, isNumbered: false, isInDoubt: false, ...known };
 }
 
-test("what was not sent is sent, unless it belongs to the connection that is lost", () => {
-  expect(REQUEST_KINDS.filter((kind) => decideAfterLoss(asked(kind), false) === "fail")).toEqual(
-    REQUEST_KINDS.filter(({ isBound }) => isBound),
+test("a numbered request whose connection is lost is retried, unless it is bound to that connection", () => {
+  const failing = REQUEST_KINDS.filter(
+    (kind) => decideAfterLoss(asked(kind, { isNumbered: true })) === "fail",
   );
+
+  expect(failing).toEqual(REQUEST_KINDS.filter(({ isBound }) => isBound));
 });
 
 test("what was sent is sent again only if it changes nothing", () => {
   expect([
-    decideAfterLoss(asked(read), true),
-    decideAfterLoss(asked(write), true),
-    decideAfterLoss(asked(step), true),
+    decideAfterLoss(asked(read)),
+    decideAfterLoss(asked(write)),
+    decideAfterLoss(asked(step)),
   ]).toEqual(["again", "fail", "fail"]);
   for (const kind of REQUEST_KINDS) {
-    if (kind.isWrite) expect(decideAfterLoss(asked(kind), true), kind.name).toBe("fail");
+    if (kind.isWrite) expect(decideAfterLoss(asked(kind)), kind.name).toBe("fail");
   }
 });
 
@@ -67,7 +69,7 @@ test("a write that the cluster knows again is sent until it is answered", () => 
   const error = (code: string, outcome: "none" | "unknown", retryable = false): KvsError =>
     new KvsError(code, "m", { retryable, outcome });
 
-  expect(decideAfterLoss(put, true)).toBe("again");
+  expect(decideAfterLoss(put)).toBe("again");
   expect(decideAfterError(put, error("RAFT_UNDECIDED", "unknown"))).toBe("again");
   expect(decideAfterError(inDoubt, error("OVERLOADED", "none", true))).toBe("again");
   expect(decideAfterError(inDoubt, error("DEADLINE_EXCEEDED", "none"))).toBe("again");
