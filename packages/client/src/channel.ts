@@ -106,6 +106,15 @@ export interface ChannelHandlers {
   readonly onLost: (channel: Channel, cause: KvsError) => void;
 }
 
+/** Handlers for a short-lived connection on which no caller awaits a response. */
+export const NO_HANDLERS: ChannelHandlers = {
+  onResponses: () => undefined,
+  onWritable: () => undefined,
+  onGoodbye: () => undefined,
+  isBusy: () => false,
+  onLost: () => undefined,
+};
+
 /**
  * Connects and performs the handshake.
  *
@@ -163,6 +172,17 @@ export class Channel extends ManyFields implements SiteState {
   isStandalone: boolean | undefined = undefined;
   clusterId: number | undefined = undefined;
   standbyNodes: readonly string[] = [];
+  hasSessions = false;
+  transactionPrefix: string | undefined;
+  connectionId: string | undefined;
+  /** The suspected connections that the server reported as alive. */
+  aliveSuspects: readonly string[] = [];
+  /** Whether a request has succeeded on this channel. */
+  hasSucceeded = false;
+  /** The unanswered AT_COMMITs. */
+  atCommitCount = 0;
+  /** Of the latest BEGIN_AHEAD. */
+  lastBeginSerial = 0;
   /** The version of the node's data, as of its latest answer. */
   version = 0;
   /** The shortest time in which the node has answered a HELLO or a ping. Longer ones include waits for other work. */
@@ -181,14 +201,6 @@ export class Channel extends ManyFields implements SiteState {
   #loginEndsMs = 0;
   #renewalMs = Infinity;
   #isBlocked = false;
-  #hasSucceeded = false;
-  /** As in the server's `Welcome`. */
-  transactionPrefix: string | undefined;
-  /** The unanswered AT_COMMITs. */
-  atCommitCount = 0;
-  /** Of the latest BEGIN_AHEAD. */
-  lastBeginSerial = 0;
-  #hasSessions = false;
   #takesTraces = false;
   /** Of the traced requests that are about to be sent, if there are any. */
   #traces: TraceNotes | undefined;
@@ -202,8 +214,6 @@ export class Channel extends ManyFields implements SiteState {
   /** The connection's counts of received and unsent bytes at the last check. */
   #receivedBytes = 0;
   #bufferedBytes = 0;
-  #connectionId: string | undefined;
-  #aliveSuspects: readonly string[] = [];
   #isBroken = false;
   /** Callbacks of the cursors that are open on this channel. */
   readonly #cursorCallbacks = new Set<() => void>();
@@ -257,26 +267,6 @@ export class Channel extends ManyFields implements SiteState {
     return this.#isBlocked;
   }
 
-  /** Whether the server supports numbered writes. */
-  get hasSessions(): boolean {
-    return this.#hasSessions;
-  }
-
-  /** Whether a request has succeeded on this channel. */
-  get hasSucceeded(): boolean {
-    return this.#hasSucceeded;
-  }
-
-  /** The server's id for this connection; `undefined` if it sent none. */
-  get connectionId(): string | undefined {
-    return this.#connectionId;
-  }
-
-  /** The suspected connections that the server reported as alive. */
-  get aliveSuspects(): readonly string[] {
-    return this.#aliveSuspects;
-  }
-
   /** Whether the connection ended in a way that the server may not have noticed. */
   get isBroken(): boolean {
     return this.#isBroken;
@@ -295,11 +285,6 @@ export class Channel extends ManyFields implements SiteState {
   /** Whether a cursor on it is still to be read or closed. */
   get hasCursors(): boolean {
     return this.#cursorCallbacks.size > 0;
-  }
-
-  /** Records that a request has succeeded on this channel. */
-  prove(): void {
-    this.#hasSucceeded = true;
   }
 
   /** How long the server has been silent while an answer is due; 0 if none is due. */
@@ -539,7 +524,7 @@ export class Channel extends ManyFields implements SiteState {
 
   #open(welcome: Welcome): void {
     this.#trackLoginExpiry(welcome.login);
-    this.#hasSessions = welcome.hasSessions === true;
+    this.hasSessions = welcome.hasSessions === true;
     this.transactionPrefix = welcome.transactionPrefix;
     this.#takesTraces = welcome.takesTraces === true;
     this.isStandby = welcome.isStandby;
@@ -547,8 +532,8 @@ export class Channel extends ManyFields implements SiteState {
     this.isStandalone = welcome.isStandalone;
     this.clusterId = welcome.clusterId;
     this.standbyNodes = welcome.standbyNodes ?? [];
-    this.#connectionId = welcome.connectionId;
-    this.#aliveSuspects = welcome.held ?? [];
+    this.connectionId = welcome.connectionId;
+    this.aliveSuspects = welcome.held ?? [];
     const method = this.#target!.mayCompress ? welcome.compression : undefined;
     if (method !== undefined) this.#connection.begin(method);
     this.#state = "open";

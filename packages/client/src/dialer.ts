@@ -1,22 +1,18 @@
-import { type Environment } from "@kvs/env";
+import { type Environment, type KvsError } from "@kvs/env";
 import { type Channel, type ChannelHandlers, type ChannelTarget, openChannel } from "./channel.ts";
-import { type FailureExplainer } from "./client-error.ts";
 import { type ClientLogin, type LoginSteps } from "./client-login.ts";
-import { type ClientSettings } from "./client-options.ts";
-import { type TlsSource } from "./client-tls.ts";
 import { type HostAddress, describeHost } from "./connection-url.ts";
+import type { NodeOptions } from "./node-connections.ts";
 
 /** The most dead connections reported in one handshake. Losing more than that has another cause. */
 const REPLACED_MAX = 16;
 const SHORT_TIMEOUT_MS = 1000;
 
-interface DialerOptions {
-  readonly tls: TlsSource;
-  readonly login: ClientLogin;
-  readonly settings: Pick<ClientSettings, "compression" | "timeoutMs" | "connectTimeoutMs">;
-  readonly isWeb?: boolean;
-  readonly explainFailure?: FailureExplainer;
-}
+/** The part of a `ChannelTarget` that is the same for all connections of a client. */
+type CommonTarget = Omit<
+  ChannelTarget,
+  "address" | "login" | "timeoutMs" | "replaces" | "suspects"
+>;
 
 /**
  * Opens connections to nodes, and tells each node which earlier ones are dead. The node cannot detect that, and would
@@ -26,11 +22,8 @@ export class Dialer {
   /** The timeout of an attempt to connect when there are other nodes to try. */
   readonly shortTimeoutMs: number;
   readonly #environment: Environment;
-  readonly #database: string;
-  readonly #clientName: string;
-  readonly #tls: TlsSource;
   readonly #login: ClientLogin;
-  readonly #transport: Pick<ChannelTarget, "mayCompress" | "unseenFrameMs" | "explainFailure">;
+  readonly #common: CommonTarget;
   /**
    * A browser holds a new WebSocket back for seconds after others have failed (RFC 6455, section 7.2.3). An attempt that is given
    * up sooner is one more failure, so a page with the short timeouts of a cluster might never connect again.
@@ -39,20 +32,16 @@ export class Dialer {
   /** Ids of connections that broke, by address. */
   readonly #broken = new Map<string, readonly string[]>();
 
-  constructor(
-    environment: Environment,
-    database: string,
-    clientName: string,
-    { tls, login, settings, isWeb = false, explainFailure }: DialerOptions,
-  ) {
+  constructor(environment: Environment, options: NodeOptions) {
+    const { target, tls, login, settings, isWeb = false, explainFailure } = options;
     this.#environment = environment;
-    this.#database = database;
-    this.#clientName = clientName;
-    this.#tls = tls;
     this.#login = login;
     this.#timeoutMinMs = isWeb ? settings.connectTimeoutMs : 0;
     this.shortTimeoutMs = Math.min(settings.connectTimeoutMs, isWeb ? Infinity : SHORT_TIMEOUT_MS);
-    this.#transport = {
+    this.#common = {
+      tls,
+      database: target.database,
+      clientName: settings.name,
       mayCompress: settings.compression && !isWeb,
       // The other half of the timeout is left for a second attempt.
       unseenFrameMs: isWeb ? settings.timeoutMs / 2 : 0,
@@ -70,20 +59,13 @@ export class Dialer {
     const timeoutMs = race ? patienceMs : Math.max(patienceMs, this.#timeoutMinMs);
     const name = describeHost(address);
     const replaces = this.#broken.get(name) ?? [];
-    const [database, clientName] = [this.#database, this.#clientName];
-    const target = { address, tls: this.#tls, database, clientName, timeoutMs, replaces, suspects };
+    const target = { ...this.#common, address, timeoutMs, replaces, suspects, race };
+    const onLost = (lost: Channel, cause: KvsError): void => {
+      if (lost.isBroken) this.#noteBroken(name, lost.connectionId);
+      handlers.onLost(lost, cause);
+    };
     const open = (login: LoginSteps): Promise<Channel> =>
-      openChannel(
-        this.#environment,
-        { ...target, login, race, ...this.#transport },
-        {
-          ...handlers,
-          onLost: (lost, cause) => {
-            if (lost.isBroken) this.#noteBroken(name, lost.connectionId);
-            handlers.onLost(lost, cause);
-          },
-        },
-      );
+      openChannel(this.#environment, { ...target, login }, { ...handlers, onLost });
     const channel = await this.#login.attempt(address, open);
     const unreported = (this.#broken.get(name) ?? []).filter((id) => !replaces.includes(id));
     if (unreported.length > 0) this.#broken.set(name, unreported);

@@ -26,6 +26,7 @@ import {
   isKvsError,
   sleep,
   throwIfCanceled,
+  yieldTurn,
 } from "@kvs/env/internal";
 import {
   type ClusterStatus,
@@ -238,7 +239,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
 
   /** Whether writes have numbers: the cluster remembers which it has executed. */
   get hasSessions(): boolean {
-    return this.#nodes.hasSessions;
+    return this.#nodes.pool.hasSessions;
   }
 
   get isOnStandby(): boolean {
@@ -382,7 +383,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   endOfTurn(): Promise<void> {
-    return new Promise((resolve) => this.#environment.clock.defer(resolve));
+    return yieldTurn(this.#environment.clock);
   }
 
   submitOn<T>(
@@ -597,7 +598,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       this.#pending.reject(request, malformedResponseError(request, cause));
       throw cause;
     }
-    if (request.kind !== STATUS) channel.prove(); // any node answers that
+    if (request.kind !== STATUS) channel.hasSucceeded = true; // any node answers that
     this.#pending.resolve(request, value);
   }
 

@@ -28,11 +28,11 @@ import {
   ResponseStatus,
   readClusterStatus,
 } from "@kvs/protocol/internal";
-import { type Channel, type ChannelHandlers } from "./channel.ts";
+import { type Channel, type ChannelHandlers, NO_HANDLERS } from "./channel.ts";
 import { deadConnectionError, leaderChangedError } from "./client-error.ts";
 import { type HostAddress, describeHost } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
-import { type Topology, isSame } from "./topology.ts";
+import { ASKED_MAX, type Topology, isSame } from "./topology.ts";
 
 /** After this delay, beyond what its distance explains, a node may be partitioned or stalled, so the scout asks other nodes. */
 const LATE_MS = 300;
@@ -50,8 +50,6 @@ const ASK_SHARE = 0.25;
 const SILENT_ASK_SHARE = 0.1;
 /** An attempt to connect that takes longer may hang. */
 const DIAL_LATE_MS = 100;
-/** The most nodes to ask. Any 4 of 7 nodes include a member of every majority. */
-const ASKED_MAX = 4;
 /** The interval of the questions to another site while nothing is late. */
 const OTHER_SITE_MS = 5000;
 const STATUS_ID = 1;
@@ -236,11 +234,8 @@ export class LeaderScout {
     );
     const ids = suspects.flatMap(({ connectionId }) => connectionId ?? []);
     const handlers: ChannelHandlers = {
+      ...NO_HANDLERS,
       onResponses: (reader, from) => this.#handleStatus(reader, from, suspects),
-      onWritable: () => undefined,
-      onGoodbye: () => undefined,
-      isBusy: () => false, // no caller awaits the answer
-      onLost: () => undefined,
     };
     const channel = await this.#options.dialer.dial(address, STATUS_MS, handlers, {
       suspects: ids,

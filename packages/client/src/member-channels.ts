@@ -270,10 +270,8 @@ export class MemberChannels {
       if (member.channel === left) this.#noteDown(member);
     };
     const channel = await dialer.dial(address, timeoutMs, {
-      onResponses: this.#handlers.onResponses,
-      onWritable: this.#handlers.onWritable,
+      ...this.#handlers,
       onGoodbye: leave,
-      isBusy: this.#handlers.isBusy,
       onLost: (lost, cause) => {
         leave(lost);
         this.#handlers.onLost(lost, cause);

@@ -55,13 +55,13 @@ export class NodeConnections {
 
   constructor(environment: Environment, options: NodeOptions, handlers: NodeHandlers) {
     const { target, settings, onEvent } = options;
-    const { database, hosts } = target;
+    const { hosts } = target;
     const { clock } = environment;
     // The addresses of the nodes behind a proxy are mostly private, as they are to a web page.
     const prefersSeeds = options.isWeb === true || hosts[0]!.prefix !== undefined;
     const topology = new Topology(hosts, settings.directConnection, prefersSeeds);
     const notify = createNotifier((call) => clock.defer(call), onEvent);
-    const dialer = new Dialer(environment, database, settings.name, options);
+    const dialer = new Dialer(environment, options);
     this.#topology = topology;
     this.#handlers = handlers;
     const shared = { topology, dialer, settings };
@@ -84,11 +84,6 @@ export class NodeConnections {
         if (!this.members.has(channel)) handlers.retryElsewhere(channel, leaderChangedError());
       },
     });
-  }
-
-  /** Whether writes have numbers: the cluster remembers which it has executed. */
-  get hasSessions(): boolean {
-    return this.pool.hasSessions;
   }
 
   /** Whether the URL names only the nodes of a standby. */

@@ -1,20 +1,8 @@
 import { isKvsError } from "@kvs/env";
-import { type Channel, type ChannelHandlers } from "./channel.ts";
+import { type Channel, NO_HANDLERS } from "./channel.ts";
 import { type HostAddress } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
-import { type Topology, isSame } from "./topology.ts";
-
-/** The most hosts to ask. Any 4 of 7 nodes include a member of every majority. */
-const ASKED_MAX = 4;
-
-/** For a connection that ends after its handshake. */
-const IGNORED: ChannelHandlers = {
-  onResponses: () => undefined,
-  onWritable: () => undefined,
-  onGoodbye: () => undefined,
-  isBusy: () => false,
-  onLost: () => undefined,
-};
+import { ASKED_MAX, type Topology, isSame } from "./topology.ts";
 
 /**
  * Returns whether another known host belongs to a different cluster than this standalone server. A
@@ -28,7 +16,7 @@ export async function isOutvoted(
 ): Promise<boolean> {
   const ask = async (other: HostAddress): Promise<Channel[]> => {
     try {
-      const channel = await dialer.dial(other, dialer.shortTimeoutMs, IGNORED);
+      const channel = await dialer.dial(other, dialer.shortTimeoutMs, NO_HANDLERS);
       channel.close();
       return channel.clusterId === undefined || channel.isStandby === true ? [] : [channel];
     } catch (error) {

@@ -45,15 +45,12 @@ export class PendingRequest<T = unknown> {
   lastError: unknown = undefined;
   isSettled = false;
 
-  constructor(parts: {
-    readonly kind: RequestKind;
-    readonly id: number;
-    readonly deadlineMs: number;
-    readonly read: ResponseReader<T>;
-    readonly resolve: (value: T) => void;
-    readonly reject: (error: unknown) => void;
-    readonly lane: RequestFrames;
-  }) {
+  constructor(
+    parts: Pick<
+      PendingRequest<T>,
+      "kind" | "id" | "deadlineMs" | "read" | "resolve" | "reject" | "lane"
+    >,
+  ) {
     this.kind = parts.kind;
     this.id = parts.id;
     this.deadlineMs = parts.deadlineMs;

@@ -18,7 +18,6 @@ export class PendingRequests {
   /** The longest that a node may hold the poll of a live query. The rest of the timeout is for the answer. */
   readonly pollMs: number;
   readonly #options: PendingOptions;
-  readonly #settings: ClientSettings;
   readonly #requests = new FreshMap<number, PendingRequest>();
   #bytes = 0;
   #awaitedCount = 0;
@@ -27,13 +26,12 @@ export class PendingRequests {
 
   constructor(options: PendingOptions) {
     this.#options = options;
-    this.#settings = options.settings;
     this.pollMs = Math.min(LIVE_WAIT_MS, options.settings.timeoutMs >> 1);
   }
 
   /** @throws {KvsError} `OVERLOADED`. */
   checkCapacity(): void {
-    const { requestsMax, bytesMax } = this.#settings;
+    const { requestsMax, bytesMax } = this.#options.settings;
     if (this.#requests.size < requestsMax && this.#bytes < bytesMax) return;
     throw tooManyPendingError(this.#requests.size, this.#bytes);
   }
@@ -105,7 +103,7 @@ export class PendingRequests {
     let nextMs = Infinity;
     for (const request of this.#requests.values()) {
       if (request.deadlineMs <= nowMs) {
-        this.reject(request, timeoutError(request, this.#settings.timeoutMs, connectError));
+        this.reject(request, timeoutError(request, this.#options.settings.timeoutMs, connectError));
       } else if (request.deadlineMs < nextMs) nextMs = request.deadlineMs;
     }
     return nextMs;

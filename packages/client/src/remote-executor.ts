@@ -92,8 +92,9 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   /** Begins a transaction on any available connection. */
   async begin({ claims, ...options }: BeginOptions): Promise<TransactionExecutor> {
-    const path = claims === undefined ? this.dispatcher : pathWithClaims(this.dispatcher, claims);
-    const [dispatcher, document] = [this.dispatcher, transactionOptionsDocument(options)];
+    const { dispatcher } = this;
+    const path = claims === undefined ? dispatcher : pathWithClaims(dispatcher, claims);
+    const document = transactionOptionsDocument(options);
     const begin = (): Promise<BegunTransaction> =>
       sendRaw(path, BEGIN, 1, readBegun, (frame) => frame.document(document));
     const channel = options.isAhead === true ? dispatcher.beginAheadChannel() : undefined;

@@ -143,10 +143,8 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     { span, afterWrites }: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (request.type === "commit") return this.#commit(span, afterWrites) as Promise<AnswerTo<R>>;
-    const path = pathWithSpan(
-      afterWrites === undefined ? this : this.#pathAfter(afterWrites),
-      span,
-    );
+    const untraced = afterWrites === undefined ? this : this.#pathAfter(afterWrites);
+    const path = pathWithSpan(untraced, span);
     if (request.type === "prepare") return this.#prepare(path, request) as Promise<AnswerTo<R>>;
     if (request.type === "rollback") return this.#rollBack(path, request) as Promise<AnswerTo<R>>;
     const response = sendRequest(path, request);

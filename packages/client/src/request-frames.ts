@@ -199,15 +199,12 @@ function refresh(frame: RequestFrame, nowMs: number, session: WriteSession): Req
 }
 
 /** Whether a request must still be sent. The sweep timer rejects overdue ones. */
-function needsSending({ isSettled, deadlineMs }: PendingRequest, nowMs: number): boolean {
+export function needsSending({ isSettled, deadlineMs }: PendingRequest, nowMs: number): boolean {
   return !isSettled && deadlineMs > nowMs;
 }
 
 /** Moves a copied write out of an expired session, unless it is in doubt: only its own session knows its outcome. */
 function renumber(writer: FrameWriter, request: PendingRequest, session: WriteSession): void {
-  if (!request.isNumbered) return;
-  writer.renumber(
-    request.isInDoubt,
-    request.isInDoubt ? undefined : session.idOf(request.sequence),
-  );
+  const { isNumbered, isInDoubt, sequence } = request;
+  if (isNumbered) writer.renumber(isInDoubt, isInDoubt ? undefined : session.idOf(sequence));
 }

@@ -16,7 +16,7 @@ import { type Clock, type Timer } from "@kvs/env";
 import { type Channel } from "./channel.ts";
 import { type PendingRequest, byCallOrder } from "./pending-request.ts";
 import { type PendingRequests } from "./pending-requests.ts";
-import { type RequestFrames } from "./request-frames.ts";
+import { type RequestFrames, needsSending } from "./request-frames.ts";
 
 /** The longest wait for answers, beyond what the distance explains. A write may wait far longer for a lock, and a former leader may never answer. */
 const HOLD_MS = 300;
@@ -128,7 +128,7 @@ export class RetryQueue {
 
   #append(request: PendingRequest): void {
     const nowMs = this.#deps.clock.monotonicMs();
-    if (request.isSettled || request.deadlineMs <= nowMs) return; // the sweep timer rejects overdue requests
+    if (!needsSending(request, nowMs)) return;
     request.lane.addRetry(request, nowMs);
     this.#deps.flushSoon(request.lane);
   }

@@ -4,6 +4,8 @@ import { type HostAddress, describeHost, parseAddress } from "./connection-url.t
 
 /** The most nodes to remember: the size of the largest cluster. */
 const NODES_MAX = 100;
+/** The most nodes to ask. Any 4 of 7 nodes include a member of every majority. */
+export const ASKED_MAX = 4;
 /** Redirects that a client ignores while it prefers its URL, beyond one for each host: a round of a balancer before five nodes. */
 const IGNORED_REDIRECTS = 4;
 

@@ -155,11 +155,11 @@ export class WriteSession {
   /** Writes that have no session, or one that has expired, move to the new one. */
   #switchTo(id: number): void {
     if (this.isOpen) {
-      const [from, to] = [this.#firstSequence, this.#lastSequence + 1];
+      const to = this.#lastSequence + 1;
       this.#parked.push({
         id: this.#id,
         isExpired: false,
-        from,
+        from: this.#firstSequence,
         to,
         writes: this.#writes.filter(isUnsettled),
       });
