@@ -12,7 +12,7 @@
  * None of this is needed for correctness: each read carries the newest version that the client has seen, and a node does
  * not answer with older data.
  */
-import { type Environment, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
+import { type Environment, backoffDelayMs, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import { type Channel, type ChannelHandlers } from "./channel.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { describeHost } from "./connection-url.ts";
@@ -33,8 +33,7 @@ const NEAR_MS = 15;
 /** The interval of the pings that measure round trip and lag, while the client reads. */
 const PROBE_MS = 1000;
 /** A node that could not answer a read is passed over for so long, and twice as long each time that it happens again soon. */
-const DISTRUST_MS_MIN = 1000;
-const DISTRUST_MS_MAX = 30_000;
+const DISTRUST = { firstMs: 1000, maxMs: 30_000 };
 /** The rank of a node that is not known to be in the client's region. */
 const ELSEWHERE = 2;
 
@@ -68,7 +67,8 @@ interface Member {
   pausedUntilMs: number;
   /** The client prefers other nodes until then. */
   distrustedUntilMs: number;
-  distrustMs: number;
+  /** The failed reads in a row that have lengthened the distrust. */
+  failures: number;
 }
 
 /** The connections for reads that any node may answer. They open on demand. */
@@ -123,11 +123,8 @@ export class MemberChannels {
     const nowMs = this.#environment.clock.monotonicMs();
     member.pausedUntilMs = nowMs + PAUSE_MS;
     if (nowMs < member.distrustedUntilMs) return; // the reads of one frame fail together
-    const isAgain = nowMs < member.distrustedUntilMs + DISTRUST_MS_MAX && member.distrustMs > 0;
-    member.distrustMs = isAgain
-      ? Math.min(2 * member.distrustMs, DISTRUST_MS_MAX)
-      : DISTRUST_MS_MIN;
-    member.distrustedUntilMs = nowMs + member.distrustMs;
+    if (nowMs >= member.distrustedUntilMs + DISTRUST.maxMs) member.failures = 0;
+    member.distrustedUntilMs = nowMs + backoffDelayMs(DISTRUST, ++member.failures);
     this.#chosen = undefined;
   }
 
@@ -321,7 +318,7 @@ const UNTRIED: Omit<Member, "node" | "tieBreaker"> = {
   dueVersion: 0,
   pausedUntilMs: 0,
   distrustedUntilMs: 0,
-  distrustMs: 0,
+  failures: 0,
 };
 
 function isFit({ isDown, isLagging, distrustedUntilMs }: Member, nowMs: number): boolean {

@@ -1,4 +1,4 @@
-import { type KvsError, type Random } from "@kvs/env";
+import { type KvsError, type Random, backoffDelayMs } from "@kvs/env/internal";
 import { type RequestKind, retryAfterMsOf } from "@kvs/protocol/internal";
 
 /**
@@ -105,8 +105,7 @@ export function nextNodeDelayMs(attempt: number, isRedirect: boolean, random: Ra
   );
 }
 
-const BACKOFF_FIRST_MS = 20;
-const BACKOFF_MAX_MS = 1000;
+const BACKOFF = { firstMs: 20, maxMs: 1000 };
 
 /**
  * The pause before a retry. It doubles with each attempt, and half of it is random, so that clients do not all retry at
@@ -115,6 +114,6 @@ const BACKOFF_MAX_MS = 1000;
  * @param attempt 1 for the first repetition.
  */
 export function backoffMs(attempt: number, random: Random): number {
-  const fullMs = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** Math.min(attempt - 1, 16));
+  const fullMs = backoffDelayMs(BACKOFF, attempt);
   return fullMs / 2 + random.nextFloat() * (fullMs / 2);
 }
