@@ -14,6 +14,7 @@ import { encodeBase64 } from "@kvs/codec/internal";
 import {
   type Environment,
   type KvsError,
+  assert,
   hashesOf,
   isKvsError,
   scheduleUpkeep,
@@ -215,6 +216,7 @@ export class ClientLogin {
   }
 
   #passwordSteps(isPrivate: boolean, setup: Setup | undefined): LoginSteps {
+    assert(isPrivate || setup === undefined, "a setup is sent only over a private connection");
     const environment = this.#environment;
     const nonce = scramNonce(environment.random);
     const scram = new ScramClient(hashesOf(environment), this.#options.user!, nonce);

@@ -23,6 +23,7 @@ import {
   ManyFields,
   type Span,
   type Timer,
+  assert,
   isKvsError,
   sleep,
   throwIfCanceled,
@@ -212,6 +213,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
    * @throws {KvsError} as `open`, unless the only cause is that nobody is signed in.
    */
   async replace(earlier: Dispatcher): Promise<void> {
+    assert(this.login !== earlier.login, "each dispatcher has its own login");
     this.#seenVersion = earlier.#seenVersion;
     this.#nodes.pool.hasSessions = earlier.hasSessions;
     earlier.#endLogin();
@@ -529,7 +531,9 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   #send(channel: Channel, frame: RequestFrame, nowMs: number): void {
+    assert(frame.session === undefined || this.session.isOpen, "numbered writes need a session");
     for (const request of frame.requests) {
+      assert(!request.isSettled, "a settled request is never sent");
       request.channel = channel;
       request.sentMs = nowMs;
       if (request.span !== undefined) channel.noteTrace(request.id, request.span);

@@ -11,7 +11,7 @@
  *    is answered. Repeating all of them each time would cost the server more than executing them.
  * 4. Without a rate, frames of reads do not wait: the server may have room for them, and none for writes.
  */
-import { type Environment, type KvsError, type Timer } from "@kvs/env";
+import { type Environment, type KvsError, type Timer, assert } from "@kvs/env/internal";
 import { FRAME_TARGET_BYTES } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import { type PendingRequest, byCallOrder } from "./pending-request.ts";
@@ -74,6 +74,7 @@ export class Pacer {
 
   /** Takes a request that the server has refused. @param waitMs How long to pause, if it is the first. */
   addRefused(request: PendingRequest, error: KvsError, waitMs: number): void {
+    assert(request.channel === this.#channel, "a request is paced on the channel that refused it");
     const { random } = this.#deps.environment;
     const isRateLimited = error.code === "RATE_LIMITED";
     if (isRateLimited && this.#first !== undefined && !this.#isFirstRateLimited) {

@@ -55,7 +55,9 @@ export class PendingRequests {
 
   add(request: PendingRequest): void {
     this.#bytes += request.sizeBytes;
+    const { size } = this.#requests;
     this.#requests.set(request.id, request);
+    assert(this.#requests.size > size, "the id of a pending request is not reused");
     if (this.#options.isAwaited(request) && ++this.#awaitedCount === 1)
       this.#options.onAwaited(true);
   }
@@ -125,6 +127,8 @@ export class PendingRequests {
     this.#requests.delete(request.id);
     if (this.#options.isAwaited(request) && --this.#awaitedCount === 0)
       this.#options.onAwaited(false);
-    if (this.#requests.size === 0) this.#whenIdle?.();
+    if (this.#requests.size > 0) return;
+    assert(this.#bytes === 0, "an idle client has no pending bytes");
+    this.#whenIdle?.();
   }
 }

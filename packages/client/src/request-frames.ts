@@ -206,5 +206,6 @@ export function needsSending({ isSettled, deadlineMs }: PendingRequest, nowMs: n
 /** Moves a copied write out of an expired session, unless it is in doubt: only its own session knows its outcome. */
 function renumber(writer: FrameWriter, request: PendingRequest, session: WriteSession): void {
   const { isNumbered, isInDoubt, sequence } = request;
+  assert(isNumbered || !isInDoubt, "only a numbered write is resent in doubt");
   if (isNumbered) writer.renumber(isInDoubt, isInDoubt ? undefined : session.idOf(sequence));
 }

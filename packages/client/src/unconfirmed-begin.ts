@@ -8,7 +8,7 @@
  * 1. No caller sees an answer before the begin is confirmed. So a new leader or a stale connection costs no attempt.
  * 2. Nothing is sent again while the first copy may be committed.
  */
-import { isKvsError } from "@kvs/env";
+import { assert, isKvsError } from "@kvs/env/internal";
 
 interface EarlyRequest {
   /** Absent for a request that was made after the failure. */
@@ -41,6 +41,7 @@ export class UnconfirmedBegin {
 
   /** The answer that the caller of a request gets. */
   add<T>(response: Promise<T> | undefined, sendAgain: () => Promise<T>): Promise<T> {
+    assert(this.hasFailed === (response === undefined), "nothing is sent behind a failed begin");
     response?.catch(() => undefined); // it is dropped if the begin fails
     return new Promise<unknown>(
       (resolve) => void this.#requests.push({ response, sendAgain, resolve }),

@@ -1,4 +1,4 @@
-import { type Environment, isKvsError } from "@kvs/env";
+import { type Environment, assert, isKvsError } from "@kvs/env/internal";
 import { type FrameWriter, type NumberedWrite } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 
@@ -131,6 +131,7 @@ export class WriteSession {
 
   /** Tracks the most recently numbered write until it settles. */
   track(write: TrackedWrite): void {
+    assert(this.#lastSequence > (this.#writes.at(-1)?.sequence ?? 0), "write numbers only grow");
     write.sequence = this.#lastSequence;
     this.#writes.push(write);
   }
