@@ -1,11 +1,14 @@
 /**
- * One connection to a server, with its handshake and heartbeats.
+ * One connection to a server, with its handshake and heartbeats. `send` writes a frame of requests
+ * to the socket. `#receive` passes each frame of responses to `onResponses`, which for ordinary
+ * requests is `#handleResponses` in dispatcher.ts. A channel does not track single requests.
  *
  *                   ┌───┐ (challenge)
  *                   ▼   │
  *   connecting ──▶ greeting ──(WELCOME)──▶ open ──(goodbye)──▶ draining ──▶ gone
  *
- * `openChannel` goes through the first two states, and returns the `Channel` once it is open.
+ * `openChannel` goes through the first two states, and returns the `Channel` once it is open. A
+ * goodbye is the server's notice that it will close the connection.
  */
 import {
   type CancelSignal,
@@ -49,52 +52,52 @@ import { type HostAddress, describeHost, wireUrl } from "./connection-url.ts";
 
 /** The most bytes that operating systems buffer on the way to a server. */
 const IN_FLIGHT_BYTES_MAX: number = 4 << 20;
-/** The lowest assumed rate of their arrival. */
+/** The lowest rate at which those bytes are assumed to reach the server. */
 const BYTES_PER_MS = 1000;
 
-/** A longer round trip comes from a busy node, not from its distance. */
+/** The limit of `distanceMs`. Longer round trips come from a busy node, not from its distance. */
 const DISTANCE_MS_MAX = 700;
 
-/** The patience of a `HostRace` with a socket, and with a handshake. The latter is longer, because a second login is expensive. */
+/** A `HostRace` waits longer for a handshake than for a socket: a second login is expensive. */
 const SOCKET_PATIENCE_MS = 250;
 const HANDSHAKE_PATIENCE_MS = 1000;
 
 /** The shortest pause between two attempts to renew a login. */
 const RENEWAL_PAUSE_MS = 1000;
 
-/** The id of HELLO and of heartbeats. Their answers belong to no pending request. */
+/** The request id of HELLO and of pings. Their responses belong to no pending request. */
 export const HELLO_ID = 0xffff_ffff;
 
 export interface ChannelTarget {
   readonly address: HostAddress;
-  /** Gives `undefined` for a plain connection. */
+  /** Returns the TLS settings, or `undefined` for a plain connection. */
   readonly tls: () => ClientTls | undefined;
   readonly database: string;
   readonly clientName: string;
   readonly login: LoginSteps;
   /** Whether the HELLO offers compression. */
   readonly mayCompress: boolean;
-  /** How long an answer may be on its way without a sign of life, where the network does not count the bytes that arrive. */
+  /** Extra time for a response on a platform that shows a frame only once it is whole; else 0. */
   readonly unseenFrameMs: number;
   readonly explainFailure: FailureExplainer | undefined;
   readonly timeoutMs: number;
-  /** Ids of earlier connections to this node that are dead. */
+  /** The ids of dead earlier connections to this node, which the server should close. */
   readonly replaces: readonly string[];
-  /** Ids of connections that may be dead. */
+  /** The ids of connections that may be dead. The server reports which of them are alive. */
   readonly suspects: readonly string[];
   readonly race?: HostRace | undefined;
 }
 
 /** Coordinates overlapping attempts to connect to several hosts. */
 export interface HostRace {
-  /** Ends the attempts that are still under way. */
+  /** Cancels the attempts that are still running. */
   readonly signal: CancelSignal;
-  /** Called when an attempt begins to wait for its host. The next host is tried if the wait lasts this long. */
+  /** Called when an attempt begins to wait. The next host is tried after `patienceMs`. */
   readonly onWait: (patienceMs: number) => void;
 }
 
 export interface ChannelHandlers {
-  /** Handles a frame of answers. If it throws for a malformed frame, the channel closes. */
+  /** Handles a frame of responses. If it throws a `KvsError`, the channel closes. */
   readonly onResponses: (reader: FrameReader, channel: Channel) => void;
   /** The send buffer has drained after `isBlocked`. */
   readonly onWritable: () => void;
@@ -102,7 +105,7 @@ export interface ChannelHandlers {
   readonly onGoodbye: (channel: Channel) => void;
   /** Whether requests are pending on the channel. */
   readonly isBusy: (channel: Channel) => boolean;
-  /** The last callback. Pending requests will never be answered. */
+  /** The last callback. The pending requests will get no response. */
   readonly onLost: (channel: Channel, cause: KvsError) => void;
 }
 
@@ -166,7 +169,7 @@ interface Greeting {
 
 export class Channel extends ManyFields implements SiteState {
   readonly address: HostAddress;
-  /** As the welcome told. */
+  /** The fields from here to `aliveSuspects` are copied once from the server's `Welcome`. */
   isStandby: boolean | undefined = undefined;
   timelineStart: number | undefined = undefined;
   isStandalone: boolean | undefined = undefined;
@@ -179,15 +182,15 @@ export class Channel extends ManyFields implements SiteState {
   aliveSuspects: readonly string[] = [];
   /** Whether a request has succeeded on this channel. */
   hasSucceeded = false;
-  /** The unanswered AT_COMMITs. */
+  /** The number of AT_COMMIT requests that have not settled. */
   atCommitCount = 0;
-  /** Of the latest BEGIN_AHEAD. */
+  /** The serial number of the latest BEGIN_AHEAD. */
   lastBeginSerial = 0;
-  /** The version of the node's data, as of its latest answer. */
+  /** The version of the node's data, as of its latest response. */
   version = 0;
-  /** The shortest time in which the node has answered a HELLO or a ping. Longer ones include waits for other work. */
+  /** The shortest round trip of a HELLO or ping. Longer ones include waits for other work. */
   roundTripMs: number = Infinity;
-  /** When the HELLO or ping was sent whose answer will be timed. */
+  /** When the HELLO or ping was sent whose round trip is being measured. */
   #roundTripStartMs: number | undefined;
   #openPings = 0;
   readonly #environment: Environment;
@@ -197,17 +200,17 @@ export class Channel extends ManyFields implements SiteState {
   #target: ChannelTarget | undefined;
   #greeting: Greeting | undefined;
   #greetingTimer: Timer | undefined;
-  /** When the JWT or the token ends, and when the client next asks for its renewal. */
+  /** When the JWT or token expires, and when the client next tries to renew it. */
   #loginEndsMs = 0;
   #renewalMs = Infinity;
   #isBlocked = false;
   #takesTraces = false;
-  /** Of the traced requests that are about to be sent, if there are any. */
+  /** The trace parents of the requests in the next frame, if any are traced. */
   #traces: TraceNotes | undefined;
-  /** When the first frame was sent after the last one was received. */
+  /** When the client first sent a frame after the last one that it received, if it has. */
   #unheardSinceMs: number | undefined;
   #lastHeardMs: number;
-  /** When the outstanding ping was sent. */
+  /** When the outstanding ping was sent. Progress restarts this time, and any frame clears it. */
   #pingSentMs: number | undefined;
   /** Bytes sent since the last frame was received. */
   #unheardBytes = 0;
@@ -247,7 +250,7 @@ export class Channel extends ManyFields implements SiteState {
     });
   }
 
-  /** What the distance adds to the time of a write: the trip to the node, and one as long from there to a majority. */
+  /** The network's share of a write: a round trip to the node, and an equal one to a majority. */
   get distanceMs(): number {
     return Math.min(2 * Math.floor(this.roundTripMs), DISTANCE_MS_MAX);
   }
@@ -257,7 +260,7 @@ export class Channel extends ManyFields implements SiteState {
     return this.#state === "open";
   }
 
-  /** Whether answers may still come. */
+  /** Whether responses may still arrive. */
   get isAlive(): boolean {
     return this.#state === "open" || this.#state === "draining";
   }
@@ -282,18 +285,18 @@ export class Channel extends ManyFields implements SiteState {
     return () => this.#cursorCallbacks.delete(call);
   }
 
-  /** Whether a cursor on it is still to be read or closed. */
+  /** Whether a cursor on this channel is still open. */
   get hasCursors(): boolean {
     return this.#cursorCallbacks.size > 0;
   }
 
-  /** How long the server has been silent while an answer is due; 0 if none is due. */
+  /** How long the server has been silent while a response is due; 0 if none is due. */
   silentMs(nowMs: number): number {
     if (this.#unheardSinceMs !== undefined) return nowMs - this.#unheardSinceMs;
     return this.#handlers.isBusy(this) ? nowMs - this.#lastHeardMs : 0;
   }
 
-  /** How long a ping has been unanswered, less the time that earlier bytes need to arrive; 0 if no ping is outstanding. */
+  /** How long the outstanding ping has waited, less the time that earlier bytes need; 0 if none. */
   pingLateMs(nowMs: number): number {
     if (!this.isAlive) return 0;
     this.#checkProgress(nowMs);
@@ -308,7 +311,7 @@ export class Channel extends ManyFields implements SiteState {
   ping(nowMs: number): void {
     if (!this.isAlive || this.#pingSentMs !== undefined) return;
     this.#pingSentMs = nowMs;
-    // The answer to an earlier ping would be taken for the answer to this one.
+    // Measure only a lone ping: an earlier ping's response would be mistaken for this one's.
     if (this.#openPings++ === 0) this.#roundTripStartMs = nowMs;
     const frame = new FrameWriter();
     frame.beginRequest(0, HELLO_ID, RequestCode.PING, HEARTBEAT_TIMEOUT_MS);
@@ -357,7 +360,7 @@ export class Channel extends ManyFields implements SiteState {
     return frame.take();
   }
 
-  /** Takes an answer with the id `HELLO_ID`: that of a ping, or of a renewal. A renewal that failed is repeated in time. */
+  /** Handles the response to a ping or a login renewal. `sweep` retries a failed renewal. */
   handleOwnResponse(reader: FrameReader): void {
     if (reader.code !== ResponseStatus.OK || !reader.isBytes) {
       this.#openPings = Math.max(0, this.#openPings - 1);
@@ -382,7 +385,10 @@ export class Channel extends ManyFields implements SiteState {
     this.#planRenewal(nowMs);
   }
 
-  /** At half of the time left, again and again: the program's function may give the old JWT until shortly before its end. */
+  /**
+   * Plans a renewal after half of the remaining time. That repeats, because the program's function
+   * may return the old JWT until shortly before it expires.
+   */
   #planRenewal(nowMs: number): void {
     const leftMs = this.#loginEndsMs - nowMs;
     this.#renewalMs = leftMs > 0 ? nowMs + Math.max(RENEWAL_PAUSE_MS, leftMs / 2) : Infinity;
@@ -398,7 +404,7 @@ export class Channel extends ManyFields implements SiteState {
     }
   }
 
-  /** Has the next frame tell the server that the request with this id belongs to a trace, if the server takes traces. */
+  /** Marks a request of the next frame as part of a trace, if the server accepts traces. */
   noteTrace(id: number, span: Span): void {
     span.set("server.address", this.address.host);
     span.set("server.port", this.address.port);
@@ -407,7 +413,7 @@ export class Channel extends ManyFields implements SiteState {
     if (this.#traces.size < TRACE_NOTES_MAX) this.#traces.set(id, span.traceparent);
   }
 
-  /** Sends a frame of requests. From now on the server may have received them, whatever happens next. */
+  /** Writes a frame to the socket. From now on, the server may execute its requests. */
   send(frame: Uint8Array): void {
     assert(this.isAlive, "frames are sent on a live channel");
     if (this.#traces !== undefined) {
@@ -422,10 +428,9 @@ export class Channel extends ManyFields implements SiteState {
   }
 
   /**
-   * Pings a silent server, and abandons the connection if no answer comes.
+   * Renews the login when due, pings a silent server, and abandons it if the ping times out.
    *
-   * @param askAfterMs The silence after which a ping is sent.
-   * @param pingTimeoutMs How long the ping may go unanswered.
+   * @param pingAfterMs The silence after which a ping is sent.
    */
   sweep(
     nowMs: number,
@@ -444,7 +449,7 @@ export class Channel extends ManyFields implements SiteState {
     } else if (silentMs >= pingAfterMs) this.ping(nowMs);
   }
 
-  /** The server reported over another connection that this one is alive, and that it has not read the ping yet. */
+  /** The server reported over another connection that this one is alive, and its ping unread. */
   markAlive(nowMs: number): void {
     this.#lastHeardMs = nowMs;
     if (this.#pingSentMs !== undefined) this.#pingSentMs = nowMs;
@@ -461,7 +466,7 @@ export class Channel extends ManyFields implements SiteState {
     this.#connection.close();
   }
 
-  /** Counts the progress of a long frame, in either direction, as a sign of life: a ping may be queued behind it. */
+  /** Counts bytes that move either way as a sign of life: a ping may wait behind a long frame. */
   #checkProgress(nowMs: number): void {
     const { receivedBytes, bufferedBytes } = this.#connection;
     const isMoving = receivedBytes > this.#receivedBytes || bufferedBytes < this.#bufferedBytes;
@@ -488,7 +493,7 @@ export class Channel extends ManyFields implements SiteState {
     }
   }
 
-  /** Handles an error with the id `NO_REQUEST`, by which the server announces that it will close. */
+  /** Handles the error with the id `NO_REQUEST`, by which the server says that it will close. */
   handleGoodbye(error: KvsError): void {
     this.#closeError ??= error.code === "SHUTTING_DOWN" ? undefined : error;
     if (this.#state !== "open") return;
@@ -503,7 +508,7 @@ export class Channel extends ManyFields implements SiteState {
     if (reader.id !== HELLO_ID) throw noWelcomeError();
     const welcome = readWelcome(reader.bytes());
     const { login } = this.#target!;
-    this.#greetingTimer?.cancel(); // the time that the slow hash takes is not the server's
+    this.#greetingTimer?.cancel(); // hashing the password does not count as the server's time
     this.#measureRoundTrip();
     if (welcome.challenge !== undefined) {
       login.answer(welcome.challenge).then(

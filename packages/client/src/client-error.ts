@@ -62,7 +62,7 @@ export function loginChangedError(outcome: Outcome): KvsError<ClientErrorCode> {
   return new KvsError("LOGIN_CHANGED", message, { outcome });
 }
 
-/** Says why a connection failed and what to do, if it knows more than the error's own message. What it throws is the error. */
+/** Returns a better message for a failure to connect, if it has one. It may throw another error. */
 export type FailureExplainer = (address: string, cause: KvsError) => string | undefined;
 
 /** `CONNECTION_FAILED`, with advice for the user. */
@@ -79,19 +79,18 @@ export function connectionFailedError(
   return new KvsError("CONNECTION_FAILED", message, options);
 }
 
-/** Whether an attempt to connect has failed for lack of time. */
 export function isConnectTimeout(error: unknown): boolean {
   return isKvsError(error) && error.details["reported"] === "NET_TIMEOUT";
 }
 
-/** Absent nodes are common in a cluster, so these causes tell less than any other, and the last tells least. */
+/** Absent nodes are common, so these causes are the least informative, in descending order. */
 const ABSENT_NODE_CODES: readonly unknown[] = ["NET_UNREACHABLE", "NET_TIMEOUT", "NET_REFUSED"];
 
 function rankOf({ details }: KvsError): number {
   return ABSENT_NODE_CODES.indexOf(details["reported"]);
 }
 
-/** The most telling error of those that the hosts gave, with the causes of the other hosts. */
+/** The most informative of the hosts' errors, with the causes of the others in its message. */
 export function allHostsFailedError(failures: ReadonlyMap<string, KvsError>): KvsError {
   const [address, error] = [...failures].reduce((best, next) =>
     rankOf(next[1]) <= rankOf(best[1]) ? next : best,
@@ -104,7 +103,7 @@ export function allHostsFailedError(failures: ReadonlyMap<string, KvsError>): Kv
   return new KvsError(error.code, message, error);
 }
 
-/** `CONNECTION_FAILED`: the node is of a standby, or of a primary that a promotion has replaced. */
+/** `CONNECTION_FAILED`: the node belongs to a standby, or to a primary that was replaced. */
 export function notPrimaryError(address: string, isStandby: boolean): KvsError<ClientErrorCode> {
   const what = isStandby
     ? "a standby cluster"
@@ -113,7 +112,7 @@ export function notPrimaryError(address: string, isStandby: boolean): KvsError<C
   return unusableNodeError(address, message);
 }
 
-/** `CONNECTION_FAILED`: the node is a standalone server, and the other hosts are of another cluster. */
+/** `CONNECTION_FAILED`: the node is standalone, but the other hosts belong to another cluster. */
 export function otherClusterError(address: string): KvsError<ClientErrorCode> {
   const message =
     `${address} is a single server, but the other hosts belong to a different cluster; all hosts of the URL ` +
@@ -126,7 +125,7 @@ export function lostWhileOpeningError(address: string): KvsError<ClientErrorCode
   return unusableNodeError(address, `${address} closed the new connection`);
 }
 
-/** `CONNECTION_FAILED`: only a standby answers, and the URL names a host that is not known to belong to it. */
+/** `CONNECTION_FAILED`: only a standby responds, but a host of the URL may not belong to it. */
 export function primaryMissingError(standby: string, address: string): KvsError<ClientErrorCode> {
   const message =
     `${standby} belongs to a standby cluster, and no primary is reachable at ${address}; ` +
@@ -139,14 +138,14 @@ function unusableNodeError(address: string, message: string): KvsError<ClientErr
   return new KvsError("CONNECTION_FAILED", message, options);
 }
 
-/** A platform's WebSocket hides the cause, and its error has advice of its own. */
+/** The default message. A platform's WebSocket hides the cause, so its error carries advice. */
 function describeFailure(address: string, { code, details, message }: KvsError): string {
   if (code === "NET_TIMEOUT")
     return `the connection to ${address} timed out; check the host, the port and any firewalls`;
   return `cannot connect to ${address}: ${details["advice"] ?? message}`;
 }
 
-/** For a network that tells its failures apart, as the sockets of Node.js do. */
+/** The `FailureExplainer` for Node.js, whose sockets report why they failed. */
 export function explainSocketFailure(address: string, cause: KvsError): string | undefined {
   switch (cause.code) {
     case "NET_REFUSED":
@@ -177,7 +176,7 @@ function explainRejection(address: string, { details: { status, reason } }: KvsE
     : `the service at ${address} is not a KVS server, or is shutting down; check the host and port`;
 }
 
-/** The reason for abandoning a silent connection whose node answers over a new one. */
+/** The reason for abandoning a silent connection whose node responds over a new one. */
 export function deadConnectionError(): KvsError<ClientErrorCode> {
   const message = "the connection stalled, although the server still responds on a new connection";
   return new KvsError("CONNECTION_LOST", message, { outcome: "none" });

@@ -1,14 +1,15 @@
 /**
  * The client's side of a login, shared by all of its connections.
  *
- * 1. A password never travels, and a server that cannot prove that it knows the password's verifier is refused.
- * 2. What anybody could use who overhears it (a key, a JWT, a token, a setup) goes only over TLS or loopback, unless the
- *    program allows more.
- * 3. A server that ignores credentials is refused: the program believes that its data are protected.
- * 4. Credentials that a node has refused are not shown to it again for a while. Each attempt would count as a guess.
- * 5. A JWT function that returns nothing means "no credentials", but only until a server has accepted
- *    a JWT. From then on, a missing or expired JWT is taken to be late, and its error is retryable.
- *    So only `reauthenticate`, which makes a new login, signs a user out.
+ * 1. A password is never sent, and the server must prove that it has the password's verifier.
+ * 2. A secret that an eavesdropper could use (an API key, JWT, token or setup code) is sent only
+ *    over TLS or loopback, unless the program sets `allowPlainCredentials`.
+ * 3. A server that ignores credentials is refused: the program believes that its data is protected.
+ * 4. Credentials that a node has refused are not sent to it again for a while, because each attempt
+ *    would count as a guess.
+ * 5. A JWT function that returns nothing means "no credentials", but only until a server has
+ *    accepted a JWT. From then on, a missing or expired JWT is taken to be late, and its error is
+ *    retryable. So only `reauthenticate`, which makes a new login, signs a user out.
  */
 import { encodeBase64 } from "@kvs/codec/internal";
 import {
@@ -70,13 +71,13 @@ export interface CredentialOptions {
 
 /** The login of one connection. */
 export interface LoginSteps {
-  /** For the first HELLO. */
+  /** The credentials for the first HELLO. */
   readonly credentials: Credentials | undefined;
   /** The credentials for the next HELLO. @throws {KvsError} `PROTOCOL_HANDSHAKE`. */
   answer(challenge: string): Promise<Credentials>;
-  /** @throws {KvsError} `UNAUTHENTICATED` if the server has not done its part. */
+  /** Checks rules 1 and 3 against the welcome. @throws {KvsError} `UNAUTHENTICATED`. */
   checkWelcome(login: Login | undefined): void;
-  /** Absent if the client cannot prolong its login. */
+  /** Absent if the client cannot renew its login. */
   readonly renewal?: {
     /** The credentials for a HELLO on the open connection. */
     credentials(): Promise<Credentials>;
@@ -84,9 +85,9 @@ export interface LoginSteps {
   };
 }
 
-/** After this, an account that was disabled by mistake gets another try. */
+/** The longest that a refusal is cached. An account may have been disabled by mistake. */
 const REFUSED_MS = 30_000;
-/** With the rest of a HELLO it fits the first frame. */
+/** The most characters of a secret, so that the HELLO fits the limit of a first frame. */
 const SECRET_MAX: number = 14 << 10;
 const JWT_FUNCTION = 'the "jwt" callback ';
 const NO_JWT = "did not return a JWT; is the user signed in?";
@@ -99,14 +100,14 @@ interface Refusal {
 }
 
 export class ClientLogin {
-  /** As of the newest welcome. */
+  /** The identity from the newest welcome. */
   identity: Identity = ANONYMOUS;
   readonly #environment: Environment;
   readonly #options: CredentialOptions;
-  /** By TLS, or by the word of the program. */
+  /** Whether secrets may go to any host, because of TLS or `allowPlainCredentials`. */
   readonly #trustsNetwork: boolean;
   readonly #timeoutMs: number;
-  /** By address. */
+  /** The cached refusals of rule 4, by node address. */
   readonly #refusals = new Map<string, Refusal>();
   #setupCode: string | undefined;
   #token: string | undefined;
@@ -114,7 +115,7 @@ export class ClientLogin {
   #hasJwt = false;
   #salted: { readonly salting: string; readonly password: Promise<Uint8Array> } | undefined;
 
-  /** @param timeoutMs For the function that gives a JWT. @throws {KvsError} `BAD_OPTION`. */
+  /** @param timeoutMs The timeout of the `jwt` function. @throws {KvsError} `BAD_OPTION`. */
   constructor(
     environment: Environment,
     target: ConnectionTarget,
@@ -158,7 +159,7 @@ export class ClientLogin {
     return typeof this.#options.jwt === "function";
   }
 
-  /** The error of a request as its caller gets it. A JWT can expire while a request waits: rule 5. */
+  /** Makes a request's `UNAUTHENTICATED` retryable if a JWT may have expired meanwhile (rule 5). */
   explain(error: KvsError): KvsError {
     return this.#hasJwt && error.code === "UNAUTHENTICATED" ? asRetryable(error) : error;
   }
@@ -171,7 +172,10 @@ export class ClientLogin {
     return protocolError("UNAUTHENTICATED", JWT_FUNCTION + NO_JWT, { details, cause: error });
   }
 
-  /** On a slow device, the hash of the password may take longer than a server waits. It is kept, so a second attempt is quick. */
+  /**
+   * Logs in with a password. On a slow device, hashing it may take longer than the server waits.
+   * The hash is cached, so a second attempt is quick.
+   */
   async #withPassword<T>(isPrivate: boolean, open: (steps: LoginSteps) => Promise<T>): Promise<T> {
     const before = this.#salted;
     try {
@@ -183,7 +187,7 @@ export class ClientLogin {
     }
   }
 
-  /** @param error As the server has sent it. */
+  /** Implements rule 4. @param error The server's original error. */
   #cacheRefusal(name: string, error: KvsError, refusal: Refusal): void {
     const isFinal = error.code === "UNAUTHENTICATED" && !error.retryable;
     const forMs = isFinal ? REFUSED_MS : retryAfterMsOf(error);
@@ -194,7 +198,7 @@ export class ClientLogin {
     });
   }
 
-  /** Of a key, a JWT, a certificate, or nothing. */
+  /** The steps of a login with an API key, a JWT, a certificate, or no credentials. */
   #secretSteps(text: string | undefined): LoginSteps {
     const { jwt } = this.#options;
     const method = jwt === undefined ? "key" : "jwt";
@@ -303,7 +307,7 @@ export class ClientLogin {
 
 const LOOPBACK = /^(?:localhost|::1|127(?:\.\d{1,3}){3})$/i;
 
-/** No message shows a value: any of them may be a secret in the wrong place. @throws {KvsError} `BAD_OPTION`. */
+/** No message shows a value, which may be a misplaced secret. @throws {KvsError} `BAD_OPTION`. */
 function checkCredentials(options: CredentialOptions): CredentialOptions {
   const { user, password, apiKey, jwt } = options;
   const texts = { user, password, apiKey, jwt: typeof jwt === "function" ? undefined : jwt };

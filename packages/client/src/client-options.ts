@@ -113,7 +113,7 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
     name === "database" ? "specify the database in the URL: kvs://host:port/database" : undefined,
 );
 
-/** @param inUrl Counts where the options say nothing. @throws {KvsError} `BAD_OPTION`. */
+/** @param inUrl The default location, from the URL. @throws {KvsError} `BAD_OPTION`. */
 export function resolveClientOptions(given: ClientOptions, inUrl?: ClientLocation): ClientSettings {
   const options = CLIENT_OPTIONS.read(given);
   const settings: ClientSettings = {
@@ -150,7 +150,7 @@ function resolveLocation(options: ClientLocation, inUrl: ClientLocation = {}): C
   };
 }
 
-/** The empty text counts as not set, as it does for a server: it is what an unset variable often gives. */
+/** An empty string counts as unset, as on a server, because unset variables often produce one. */
 function locationName(option: string, given: unknown): string | undefined {
   if (given === undefined || given === "") return undefined;
   if (typeof given === "string") return given;

@@ -19,7 +19,7 @@ export interface TlsOptions {
   readonly serverName?: string | undefined;
 }
 
-/** Gives the TLS settings for the next connection; `undefined` for a plain one. */
+/** Returns the TLS settings for the next connection; `undefined` for a plain one. */
 export type TlsSource = () => ClientTls | undefined;
 
 const TLS_OPTIONS: KnownOptions<TlsOptions> = new KnownOptions(
@@ -49,7 +49,7 @@ export function tlsSource(
   return typeof given === "function" ? () => readTls(given()) : () => first;
 }
 
-/** The messages show no value, which might be a key. */
+/** Validates the TLS options. No message shows a value, which might be a private key. */
 function readTls(given: TlsOptions | undefined): ClientTls {
   const options = TLS_OPTIONS.read(given);
   const tls: { -readonly [Name in (typeof FILES)[number] | "serverName"]?: string } = {};

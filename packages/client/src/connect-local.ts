@@ -11,9 +11,9 @@ export interface LocalClient {
 
 interface LocalTarget {
   readonly database: string;
-  /** What the server names as its address: `host:port`. */
+  /** The address that the server reports for itself, as `host:port`. */
   readonly address: string;
-  /** Opens each connection, and waits as long as it sees fit. If its error is not retryable, the waiting requests fail with it. */
+  /** Opens a connection, with its own timeout. A non-retryable error fails the queued requests. */
   readonly dial: () => Promise<Connection>;
 }
 

@@ -23,7 +23,7 @@ import { type RemoteExecutor } from "./remote-executor.ts";
  * deadline. In a cluster, requests go to the leader. The nodes report the leader and the members, so one reachable host
  * in the URL is enough. If the URL also names hosts of a standby, the client uses the primary, and follows a promotion.
  *
- * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`, `BAD_OPTION`; `CONNECTION_FAILED` if no host answers;
+ * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`, `BAD_OPTION`; `CONNECTION_FAILED` if no host responds;
  *   `UNAUTHENTICATED`, `PROTOCOL_VERSION`, or another error with which the server refuses the handshake.
  */
 export async function connectWith(

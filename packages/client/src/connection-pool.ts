@@ -29,9 +29,9 @@ import { type Topology, isSame } from "./topology.ts";
 const RETIRED_MS = 60_000;
 
 export interface PoolHandlers extends Omit<ChannelHandlers, "onGoodbye"> {
-  /** There is a channel to send on. */
+  /** Called when a channel has opened. */
   readonly onOpened: () => void;
-  /** No channel is open, and an attempt to open one failed. */
+  /** Called when an attempt to connect has failed, and no channel is ready. */
   readonly onFailed: (error: KvsError) => void;
 }
 
@@ -40,7 +40,7 @@ export interface PoolOptions {
   readonly dialer: Dialer;
   readonly settings: ClientSettings;
   readonly notify: ClientNotifier;
-  /** An attempt to reconnect begins. The returned function is called when it ends. */
+  /** Called when an attempt to reconnect begins. The pool calls the result when it ends. */
   readonly watchDial: (address: HostAddress, distanceMs: number) => () => void;
 }
 
@@ -50,26 +50,26 @@ interface Slot {
   /** The address of the attempt to connect that is under way. */
   opening: HostAddress | undefined;
   timer: Timer | undefined;
-  /** Attempts since a request was last answered over it. */
+  /** The attempts to connect since this slot last had a channel on which a request succeeded. */
   attempts: number;
 }
 
-/** A node that has missed the short timeout so often in one outage, for each connection, may be slow rather than dead, and gets the long one. */
+/** After this many short timeouts per connection, a node may be slow, and gets the long one. */
 const SHORT_ATTEMPTS = 2;
 /** Redirects to a leader that `open` follows, beyond one attempt for each host. */
 const REDIRECTS_MAX = 3;
-/** A node may lock a client out for minutes. Meanwhile it may restart, or another node may take the lead. */
+/** Caps a lockout's delay, which may be minutes: the node may restart, or another may lead. */
 const RETRY_AFTER_MS_MAX = 5000;
 
 /**
- * Keeps a number of connections open, all to one node: the leader, if one is known. It reopens a lost connection to the
- * leader or to the next node, with backoff.
+ * Keeps a number of channels open, all to one node: the leader, if topology.ts knows one. It
+ * reopens a lost channel through dialer.ts, to the leader or to the next node, with backoff.
  *
  *   empty ──▶ opening ──▶ open ──(NOT_LEADER, another leads)──▶ retired ──▶ closed
  *     ▲                    │ └──(goodbye)──▶ draining ──▶ closed
  *     └──────(lost)────────┘
  *
- * Nothing new is sent over a retired connection; answers, cursors and transactions may still live on it.
+ * `pick` never returns a retired channel, but its responses, cursors and transactions continue.
  */
 export class ConnectionPool {
   readonly #environment: Environment;
@@ -77,17 +77,20 @@ export class ConnectionPool {
   readonly #topology: Topology;
   readonly #handlers: PoolHandlers;
   readonly #slots: Slot[];
-  /** Channels that only wait for their last answers, and since when. */
+  /** The retired channels, and when each was retired. */
   readonly #retired = new Map<Channel, number>();
   /** Whether the most recently connected node supports numbered writes. */
   hasSessions = false;
   #announcedLeader: HostAddress | undefined;
   /** The closed channels to the standbys that `open` has met. */
   readonly #standbys: Channel[] = [];
-  /** The timeouts of this outage, by address. A long one clears them all, so that dead hosts cannot take their long turns in a row. */
+  /**
+   * The short timeouts in this outage, by address. A long timeout clears them all, so that several
+   * dead hosts cannot get the long timeout one after another.
+   */
   readonly #timeoutCounts = new Map<string, number>();
   #hasOpened = false;
-  /** That of the latest channel. The next node is probably as far away. */
+  /** The `distanceMs` of the latest channel. The next node is probably as far away. */
   #distanceMs = 0;
   #nextSlot = 0;
   #isClosed = false;
@@ -106,8 +109,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Opens the first connection, trying each host and following redirects. The other connections open in the background.
-   * A standby is used only if the URL names no host that may be of a primary.
+   * Opens the first connection, trying each host and following redirects. The others open in the
+   * background. A standby is used only if no host of the URL may belong to a primary.
    *
    * @throws {KvsError} the first error that is not retryable, or one that names all hosts.
    */
@@ -192,7 +195,7 @@ export class ConnectionPool {
     });
   }
 
-  /** While two sites change their roles, both answer as standbys. So the hosts must be of the same one. */
+  /** Connects to a standby if all hosts belong to it. In a switchover, both sites are standbys. */
   async #openStandby(): Promise<void> {
     const [{ address, standbyNodes }] = this.#standbys as [Channel];
     const isOfSameStandby = (seed: HostAddress): boolean => {
@@ -310,7 +313,7 @@ export class ConnectionPool {
     throw (isRejected ? otherClusterError : lostWhileOpeningError)(describeHost(channel.address));
   }
 
-  /** Closes a channel to a node that is not of the primary. */
+  /** Closes a channel to a node outside the current primary, and returns the error for it. */
   #rejectNode(channel: Channel): KvsError {
     channel.close();
     if (this.#topology.isForeignServer(channel))

@@ -142,7 +142,7 @@ function parseHost(text: string, url: string): HostAddress {
 /** Matches a file path or `:memory:`, neither of which names a server. */
 const FOLDER = /^(?:[./~\\]|[A-Za-z]:[/\\]|:memory:$)/;
 
-/** The text of a string or a `URL` object. @throws {KvsError} `BAD_URL`. */
+/** Returns a URL that was given as a string or a `URL` object. @throws {KvsError} `BAD_URL`. */
 function textOf(given: unknown): string {
   if (typeof given === "string" && given !== "") return given;
   const isObject = typeof given === "object" && given !== null;

@@ -25,8 +25,9 @@ export class Dialer {
   readonly #login: ClientLogin;
   readonly #common: CommonTarget;
   /**
-   * A browser holds a new WebSocket back for seconds after others have failed (RFC 6455, section 7.2.3). An attempt that is given
-   * up sooner is one more failure, so a page with the short timeouts of a cluster might never connect again.
+   * The shortest timeout of an attempt. A browser delays a new WebSocket for seconds after others
+   * have failed (RFC 6455, section 7.2.3). An attempt that times out sooner is one more failure, so
+   * a page with a cluster's short timeouts might never connect again.
    */
   readonly #timeoutMinMs: number;
   /** Ids of connections that broke, by address. */

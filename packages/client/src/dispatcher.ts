@@ -1,18 +1,31 @@
 /**
- * Tracks every request of a client, from the call to its answer.
+ * Tracks every request of a client, from the call to its response. A put takes these steps:
  *
- * 1. The requests of one turn are sent at its end in one frame, in call order. Reads that any node may answer use a
- *    second frame.
- * 2. An answer belongs to the request with its id, on the channel where that was sent. The id of a pending request is
- *    not reused.
- * 3. A request settles exactly once, at its deadline at the latest.
- * 4. If the cluster has sessions, a write is numbered and resent until it is answered. Otherwise a write that was sent
- *    and not answered fails with outcome `unknown` (retry-policy.ts).
- * 5. While a server refuses requests with `RATE_LIMITED`, or writes with `OVERLOADED`, those of its channel wait in order
- *    (pacer.ts).
- * 6. Numbered writes keep their order when they move to another connection, leader or session (retry-queue.ts).
- * 7. A dispatcher serves one login. `reauthenticate` replaces it together with its connections and its
- *    session, so no request, cursor or transaction can pass from one user to the next.
+ * - Encode. send-request.ts calls `begin`, writes the key and the value, and calls `submit`. The
+ *   bytes go into the current frame of the leader's lane (request-frames.ts), behind a write number
+ *   (write-session.ts). The request then waits in pending-requests.ts until it settles.
+ * - Send. `#flush` queues the frame at the end of the turn. `#sendLane` takes a channel to the
+ *   leader from connection-pool.ts, and first opens a session if there is none. `#send` passes the
+ *   frame through node-connections.ts to channel.ts, which writes it to the socket.
+ * - Receive. channel.ts passes each frame of responses to `#handleResponses`, which finds the
+ *   request by its id. `#handleResult` resolves the caller's promise.
+ * - Retry. After an error response (`#handleError`) or a lost connection (`#retryElsewhere`),
+ *   retry-policy.ts decides whether the request fails. If not, retry-queue.ts copies it into the
+ *   lane again, with the same id, write number and deadline.
+ * - Time out. leader-scout.ts looks for a new leader while a response is late. At the deadline,
+ *   `#sweep` has pending-requests.ts reject the request with an error from request-error.ts.
+ *
+ * 1. Each lane sends new requests in call order, and normally those of one turn in one frame.
+ * 2. A response belongs to the request with its id, on the channel where that request was last
+ *    sent. The id of a pending request is not reused.
+ * 3. A request settles exactly once, at its deadline at the latest, and is never sent afterwards.
+ * 4. If the cluster has sessions, a write in a lane is numbered, and is resent if its response is
+ *    lost. Otherwise such a write fails with the outcome `unknown`.
+ * 5. While a server refuses requests with `RATE_LIMITED`, or writes with `OVERLOADED`, the requests
+ *    of its channel wait in call order (pacer.ts).
+ * 6. Numbered writes keep their order when they move to another connection, leader or session.
+ * 7. A dispatcher serves one login. `reauthenticate` replaces it together with its connections and
+ *    its session, so no request, cursor or transaction can pass from one user to the next.
  */
 import {
   type CancelSignal,
@@ -73,9 +86,9 @@ import {
 } from "./retry-policy.ts";
 import { WriteSession } from "./write-session.ts";
 
-/** Bound to its connection, because the client wants the view of this particular node. */
+/** The client's own status request. It is bound, because it asks for one node's view. */
 const STATUS: RequestKind = { ...requestKind(RequestCode.CLUSTER_STATUS)!, isBound: true };
-/** Why a write waits for a session that it never gets. */
+/** The cause of a timeout on a standby, where a write waits for a session in vain. */
 const ONLY_STANDBY_ERROR = new Error(
   "the URL lists only a standby cluster, which does not accept writes; add the hosts of the primary",
 );
@@ -93,25 +106,25 @@ const RELEASING_CODES: ReadonlySet<number> = new Set([
   RequestCode.CURSOR_CLOSE,
 ]);
 
-/** The part of the timeout that a write still gets after its caller has begun to shut down. */
+/** The fraction of the timeout that a write still gets once its caller begins to shut down. */
 const SHUTDOWN_TIMEOUT_PART = 0.2;
 
-/** Fewer answers are not worth a second frame. */
+/** The fewest responses in a frame for which `#shouldSendHalf` splits the next batch. */
 const SPLIT_RESPONSES_MIN = 32;
-/** Requests for one key are cheap: with fewer than these, a second frame costs up to a sixth of their work. */
+/** Higher minimums for cheap requests, where a second frame can cost a sixth of their work. */
 const SPLIT_CHEAP_MIN: ReadonlyMap<number, number> = new Map([
   [RequestCode.GET, 128],
   [RequestCode.PUT, 256],
   [RequestCode.DELETE, 256],
 ]);
 
-/** How a server refuses a request that only later releases know. */
+/** The errors with which a server rejects a request that only later releases know. */
 const UNKNOWN_REQUEST_CODES: ReadonlySet<string> = new Set([
   "PROTOCOL_UNKNOWN_CODE",
   "PROTOCOL_BAD_REQUEST",
 ]);
 
-/** Errors that the other writes under way meet, too: the node has stopped leading, or the session is over. */
+/** Errors that all writes in flight get: the node has stopped leading, or the session ended. */
 const ALL_WRITES_FAIL_CODES: ReadonlySet<string> = new Set([
   "RAFT_UNDECIDED",
   "SESSION_EXPIRED",
@@ -132,23 +145,27 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   readonly session: WriteSession;
   readonly #ids: UuidSource;
   readonly #readPaths: ReadPaths;
-  /** The newest version of the data in any answer so far. */
+  /** The newest data version that came with a response to a request. It never decreases. */
   #seenVersion = 0;
-  /** The same with the answers to pings. A read need not wait for what only a ping has told of. */
+  /** Like `#seenVersion`, but including pings. It only serves to find nodes that lag. */
   #newestVersion = 0;
-  /** The two lanes: requests for the leader, and reads that any node may answer. */
+  /** A lane is a queue of frames. The second one is for reads that any node may serve. */
   readonly #leaderLane: RequestFrames;
   readonly #anyNodeLane: RequestFrames;
+  /** Requests of cursors and transactions, which bypass the lanes. */
   readonly #pinned: PinnedFrames;
   readonly #retries: RetryQueue;
-  /** Of the channels on which requests wait for a rate. */
+  /** A channel has a pacer while requests wait there after `RATE_LIMITED` or `OVERLOADED`. */
   readonly #pacers = new Map<Channel, Pacer>();
-  /** Channels whose node no longer leads. It may still wait for a refused write that has gone to the new leader. */
+  /**
+   * Channels that responded `NOT_LEADER`. Requests are not paced there, because the node may be
+   * waiting for a refused write that has since gone to the new leader.
+   */
   readonly #deposed = new Set<Channel>();
-  /** The channel that took the last frame for the leader. */
+  /** The channel that `#pickLeader` chose last. Only set in a client with one connection. */
   #lastChannel: Channel | undefined;
   #isFlushScheduled = false;
-  /** Half of the answers in the latest frame; 0 if they were few. */
+  /** Half the number of requests that the latest frame of responses settled; 0 if too few. */
   #halfCount = 0;
   readonly #timer: SweepTimer;
   #closing: Promise<void> | undefined;
@@ -239,7 +256,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#loginEndSource.cancel(loginChangedError("none"));
   }
 
-  /** Whether writes have numbers: the cluster remembers which it has executed. */
+  /** Whether the cluster has sessions. If so, writes are numbered and can be resent safely. */
   get hasSessions(): boolean {
     return this.#nodes.pool.hasSessions;
   }
@@ -263,12 +280,12 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#pending.pollMs;
   }
 
-  /** Whether a simulation has the client drop the answer to a BEGIN_AHEAD. Faults of the network seldom hit that moment. */
+  /** Whether a simulation drops a BEGIN_AHEAD's response, which network faults seldom hit. */
   dropsBeginResponse(): boolean {
     return this.#environment.hooks.buggify("client.begin-lost");
   }
 
-  /** Waits as long as before the last attempt of a request. */
+  /** Waits for the longest retry delay, or throws when the login ends. */
   backOff(): Promise<void> {
     const { clock, random } = this.#environment;
     return sleep(clock, backoffMs(ATTEMPTS_MAX, random), this.loginEnd);
@@ -290,7 +307,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.beginIn(this.#leaderLane, kind, { fields, isNumbered });
   }
 
-  /** As `begin`, in one of the lanes. */
+  /** Like `begin`, in the given lane. `RequestFrames.begin` writes the request's header. */
   beginIn(
     lane: RequestFrames,
     kind: RequestKind,
@@ -305,12 +322,11 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#leaderLane.abort(error);
   }
 
-  /** Ends the request that was begun, and resolves with its answer as decoded by `read`. */
   submit<T>(kind: RequestKind, read: ResponseReader<T>, span?: Span): Promise<T> {
     return this.submitIn(this.#leaderLane, kind, read, span);
   }
 
-  /** As `submit`, for what `beginIn` began. */
+  /** Like `submit`, after `beginIn`. The request is sent by the next `#flush`. */
   submitIn<T>(
     lane: RequestFrames,
     kind: RequestKind,
@@ -334,8 +350,9 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /**
-   * Callers that were answered together ask again together, and client, server and disk would work in turns. So an idle
-   * server gets the first half early. Not over several connections, where the second half could overtake it.
+   * Whether to send half of a batch before the turn ends. Callers that got their responses together
+   * send their next requests together, so client, server and disk would take turns to be idle. With
+   * several connections, the second half could overtake the first, so no batch is split.
    */
   #shouldSendHalf(lane: RequestFrames, { code }: RequestKind): boolean {
     if (lane !== this.#leaderLane || this.#settings.connections > 1) return false;
@@ -347,15 +364,15 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.beginAdmittedOn(channel, kind, fields);
   }
 
-  /** The checks of `beginOn`. */
+  /** Checks that a bound request may begin. @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
   admit(kind: RequestKind): void {
     this.requireOpen();
     if (!RELEASING_CODES.has(kind.code)) this.#pending.checkCapacity();
   }
 
-  /** A channel to the leader on which a BEGIN_AHEAD overtakes no earlier request; `undefined` if the begin has to be awaited. */
+  /** A channel to the leader on which a BEGIN_AHEAD overtakes no earlier request, if any. */
   beginAheadChannel(): Channel | undefined {
-    // A program that has fitted the limit to its own calls has no room for a begin beside them, nor for repeating one.
+    // A program that has lowered the limit to fit its own calls has no room for an extra begin.
     if (this.#settings.requestsMax < REQUESTS_MAX_DEFAULT) return undefined;
     if (this.#leaderLane.isFilling) this.#flush();
     if (this.#pacers.size > 0 || this.#leaderLane.hasQueued(this.#environment.clock.monotonicMs()))
@@ -363,13 +380,13 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#pickLeader();
   }
 
-  /** As `beginOn`, for a call that has passed `checkCapacity` before. It works while the client closes. */
+  /** Like `beginOn`, for a call that was already admitted. It works while the client closes. */
   beginAdmittedOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {
     const { timeoutMs } = this.#settings;
     return this.#pinned.begin(channel, kind, { fields, id: this.#pending.takeId(), timeoutMs });
   }
 
-  /** Has the server continue a trace with the request that `beginOn` has begun. */
+  /** Adds the request that `beginOn` has just begun to the trace of `span`. */
   traceOn(channel: Channel, span: Span): void {
     channel.noteTrace(this.#pending.lastId, span);
   }
@@ -490,7 +507,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#sendQueued();
   }
 
-  /** Sends waiting frames for as long as a connection takes them. */
+  /** Sends the queued frames of both lanes, unless retry-queue.ts holds the leader's lane. */
   #sendQueued(): void {
     if (!this.#retries.isHolding || this.#retries.release()) {
       this.#sendLane(this.#leaderLane, () => this.#pickLeader());
@@ -498,7 +515,10 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#sendLane(this.#anyNodeLane, () => this.#nodes.members.pick(this.#anyNodeLane.hasPoll));
   }
 
-  /** The channel for the next frame to the leader. A new one waits for what is still open on the one before. */
+  /**
+   * The channel for the leader's next frame, if one is ready. After a change of channel, the lane
+   * is first held for the writes in flight on the previous one, to keep their order.
+   */
   #pickLeader(): Channel | undefined {
     if (this.#retries.isHolding) return undefined;
     const channel = this.#nodes.pool.pick();
@@ -513,6 +533,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return undefined;
   }
 
+  /** Sends a lane's frames while it can. Whatever ends the wait calls `#sendQueued` again. */
   #sendLane(lane: RequestFrames, pick: () => Channel | undefined): void {
     const nowMs = this.#environment.clock.monotonicMs();
     while (lane.hasQueued(nowMs)) {
@@ -541,7 +562,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#nodes.send(channel, frame.bytes);
   }
 
-  /** @throws {KvsError} `PROTOCOL_…`, `CODEC_…` for a frame that holds no answers. */
+  /** Handles a frame from channel.ts. @throws {KvsError} `PROTOCOL_…`, `CODEC_…` if malformed. */
   #handleResponses(reader: FrameReader, channel: Channel): void {
     const redirected: PendingRequest[] = [];
     const pendingBefore = this.#pending.size;
@@ -554,7 +575,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       }
       const request = this.#findRequest(reader.id, channel);
       if (request === undefined) {
-        if (reader.id !== HELLO_ID) continue; // it came too late
+        if (reader.id !== HELLO_ID) continue; // its request has timed out or moved on
         hasPing = true;
         channel.handleOwnResponse(reader);
         continue;
@@ -572,12 +593,12 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     if (this.#retries.isHolding) this.#sendQueued();
   }
 
-  /** Resends requests of a channel, and those that wait for its rate, in the order of their calls. */
+  /** Resends these requests and those in the channel's pacer, in call order (retry-queue.ts). */
   #sendInOrder(requests: readonly PendingRequest[], channel: Channel): void {
     this.#retries.sendInOrder([...requests, ...(this.#pacers.get(channel)?.takeAll() ?? [])]);
   }
 
-  /** Handles a message without a request: a note of the newest version, or the reason why the server closes. */
+  /** Handles a message without a request: the node's versions, or its reason for closing. */
   #handleNotice(reader: FrameReader, channel: Channel): void {
     if (reader.code !== ResponseStatus.OK) {
       channel.handleGoodbye(readError(reader));
@@ -602,10 +623,11 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       this.#pending.reject(request, malformedResponseError(request, cause));
       throw cause;
     }
-    if (request.kind !== STATUS) channel.hasSucceeded = true; // any node answers that
+    if (request.kind !== STATUS) channel.hasSucceeded = true; // any node serves a status
     this.#pending.resolve(request, value);
   }
 
+  /** Rejects or retries a request. The caller resends those in `redirected` after the frame. */
   #handleError(request: PendingRequest, reader: FrameReader, redirected: PendingRequest[]): void {
     const error = this.login.explain(explainUnknownRequest(readError(reader)));
     request.lastError = error;
@@ -618,7 +640,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     if (isNotLeader) this.#handleNotLeader(request, error);
     if (error.code === "SESSION_EXPIRED") this.session.markExpired(error.details["session"]);
     if (decideAfterError(request, error) === "fail") {
-      // A node of an older release cannot tell whether a newer one has executed the first copy.
+      // An older node cannot tell whether a newer node has executed the first copy.
       const isUnknown = request.isInDoubt && UNKNOWN_REQUEST_CODES.has(error.code);
       this.#pending.reject(request, isUnknown ? lostRequestError(request, error) : error);
       return;
@@ -629,13 +651,15 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     else this.#retryLater(request, error, redirected);
   }
 
-  /** Such a write has not had an attempt of its own. */
+  /** Whether a write was refused behind an earlier one. That does not count as an attempt. */
   #isRefusedBehindOther(request: PendingRequest, error: KvsError): boolean {
     return isPaced(request, error) && this.#pacers.get(request.channel!)?.isPausing === true;
   }
 
+  /** Hands a request to pacer.ts or retry-queue.ts, or rejects it if its order is lost. */
   #retryLater(request: PendingRequest, error: KvsError, redirected: PendingRequest[]): void {
-    // Random pauses would shuffle the writes that waited for one lock, and the server accepts them only in order.
+    // Random delays would reorder the writes behind one lock, which the server accepts only in
+    // order.
     const hasWaited = error.code === "TXN_LOCK_TIMEOUT";
     const pauseMs = hasWaited ? 0 : backoffMs(request.attempts, this.#environment.random);
     if (isPaced(request, error)) this.#paceRefused(request, error, pauseMs, redirected);
@@ -646,7 +670,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       !request.isInDoubt &&
       this.session.isParked(request.sequence)
     ) {
-      // The server keeps the order within a session only, so a later write of its key may have come first.
+      // The server orders writes only within a session, so a later write may have overtaken it.
       this.#pending.reject(request, error);
     } else this.#retries.sendLater(request, pauseMs);
   }
@@ -684,7 +708,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return pacer;
   }
 
-  /** The node that was asked does not lead, or has no data. */
+  /** Leaves a node that is not the leader or, for a read that any node may serve, has no data. */
   #handleNotLeader({ lane, channel }: PendingRequest, error: KvsError): void {
     if (lane === this.#leaderLane) {
       this.#deposed.add(channel!);
@@ -692,14 +716,14 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     } else this.#nodes.members.avoid(channel!);
   }
 
-  /** Handles a closed channel, whose pending answers will never arrive. */
+  /** Handles a closed channel, whose pending responses will never arrive. */
   #handleLostChannel(channel: Channel, cause: KvsError): void {
     this.#pinned.forget(channel);
     this.#deposed.delete(channel);
     this.#retryElsewhere(channel, cause, () => true);
   }
 
-  /** Resends a channel's pending requests elsewhere if that is safe, and rejects the others. */
+  /** Resends a channel's affected requests where retry-policy.ts allows, and rejects the rest. */
   #retryElsewhere(
     channel: Channel,
     cause: KvsError,
@@ -722,7 +746,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     this.#sendQueued();
   }
 
-  /** Queued requests fail at once if the error is not retryable; otherwise they wait until their deadline. */
+  /** Rejects the queued requests if the error is not retryable. Otherwise they keep waiting. */
   #handleConnectError(error: KvsError): void {
     this.#connectError = error;
     if (error.retryable) return;
@@ -732,7 +756,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     }
   }
 
-  /** Rejects overdue requests and maintains the connections. */
+  /** Maintains the connections and rejects overdue requests. @returns The next deadline. */
   #sweep(nowMs: number): number {
     this.#nodes.sweep(nowMs, this.#newestVersion);
     const cause = this.#connectError ?? (this.#nodes.isOnStandby ? ONLY_STANDBY_ERROR : undefined);
@@ -755,12 +779,12 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 }
 
-/** Whether a refused request waits with the other writes of its channel until the server has room. */
+/** Whether a refused write waits in its channel's pacer until the server has room. */
 function isPaced(request: PendingRequest, { code }: KvsError): boolean {
   return code === "OVERLOADED" && isWriteInFlight(request);
 }
 
-/** A deposed or removed node still serves its cursors and its status. All other requests must go to another node. */
+/** False for status requests and cursors outside transactions, which a former leader serves. */
 function needsOtherNode({ kind, transaction }: PendingRequest): boolean {
   return kind !== STATUS && (transaction !== undefined || !CURSOR_CODES.has(kind.code));
 }
@@ -777,7 +801,7 @@ class SweepTimer {
   #dueMs = Infinity;
   #keepsProcess = false;
 
-  /** @param call The sweep. Returns the latest time for the next one. */
+  /** @param sweep Returns the latest time for its next call. */
   constructor(clock: Clock, sweep: (nowMs: number) => number) {
     this.#clock = clock;
     this.#sweep = sweep;

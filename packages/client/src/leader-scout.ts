@@ -1,23 +1,24 @@
 /**
- * Finds out why an answer is late. Silence alone proves nothing, since a request may be slow:
+ * Finds out why a response is late. Silence alone proves nothing, since a request may be slow:
  *
- *   answer pending ──300 ms──▶ late: ping the node, and ask other nodes for the leader
- *                               ├─ another node leads ──────▶ deposed: resend the pending requests there
- *                               └─ no sign of life for long ─▶ ask the node over a new connection
- *                                     ├─ answers there ─────▶ the old connection is dead
- *                                     └─ does not ──────────▶ the node is stalled or down: wait
+ *   response due ──300 ms──▶ late: ping the node, and ask other nodes for the leader
+ *                             ├─ another node leads ──────▶ deposed: dispatcher.ts resends there
+ *                             └─ no sign of life for long ─▶ ask the node over a new connection
+ *                                   ├─ it responds ───────▶ the old connection is dead
+ *                                   └─ it does not ───────▶ the node is stalled or down: wait
  *
  * 1. Only a report of a later term proves that leadership has moved.
  * 2. A connection on which bytes move is not dead.
- * 3. While the node is silent, the others are asked at each look: their first answer may come before the election ends.
- * 4. They are also asked while an attempt to connect hangs, as one to a silent former leader does.
- * 5. The hosts of the URL that may be of another site are asked too, and now and then without a reason: a primary that
- *    a forced promotion has replaced may go on answering.
- * 6. A web page asks a node at most once a second, and never twice at once: its browser delays each new connection the longer,
- *    the more are being opened.
+ * 3. While the node is silent, the others are asked repeatedly: an election may still be running.
+ * 4. They are also asked while an attempt to connect hangs, as it does at a silent former leader.
+ * 5. The hosts of the URL that may belong to another site are asked too, even when nothing is late:
+ *    a primary that a forced promotion has replaced may keep responding.
+ * 6. A web page asks a node at most once a second, and never twice at once, because a browser
+ *    delays each new connection longer the more are being opened.
  *
- * Closing a connection after a short silence would send its whole load again to a server that may only be overloaded. TCP's
- * keepalive is no help either: Node.js sends ten probes a second apart, and none while sent data are unacknowledged.
+ * Closing a connection after a short silence would resend its whole load to a server that may only
+ * be overloaded. TCP's keepalive is no help either: Node.js sends ten probes a second apart, and
+ * none while sent data is unacknowledged.
  */
 import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import {
@@ -34,7 +35,7 @@ import { type HostAddress, describeHost } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { ASKED_MAX, type Topology, isSame } from "./topology.ts";
 
-/** After this delay, beyond what its distance explains, a node may be partitioned or stalled, so the scout asks other nodes. */
+/** A response is late after this long plus `distanceMs`. Its node may be cut off or stalled. */
 const LATE_MS = 300;
 /** A connection that is silent for this long may be dead; TCP retransmits a lost packet sooner. */
 const MUTE_MS = 1000;
@@ -44,13 +45,13 @@ const MUTE_SHARE = 0.2;
 const CHECK_MS = 150;
 /** The timeout of a status request, and the shortest interval between two of them to one node. */
 const STATUS_MS = 1000;
-/** That interval grows to this share of the time already waited, since the request may be a long count. */
+/** That interval grows to this share of the time waited, since the request may just be slow. */
 const ASK_SHARE = 0.25;
 /** While a node is silent, the interval is only this share of the time waited. */
 const SILENT_ASK_SHARE = 0.1;
 /** An attempt to connect that takes longer may hang. */
 const DIAL_LATE_MS = 100;
-/** The interval of the questions to another site while nothing is late. */
+/** The interval between status requests to another site while nothing is late. */
 const OTHER_SITE_MS = 5000;
 const STATUS_ID = 1;
 
@@ -60,7 +61,7 @@ export interface ScoutOptions {
   readonly isWeb: boolean;
   /** The timeout of requests. */
   readonly timeoutMs: number;
-  /** When the oldest pending request of a channel was sent. */
+  /** Since when a response is due on a channel; `undefined` if none is. */
   readonly dueSinceMs: (channel: Channel) => number | undefined;
   /** Updates the topology from the status of the node at this address. */
   readonly learn: (status: ClusterStatus, address: HostAddress) => void;
@@ -68,18 +69,18 @@ export interface ScoutOptions {
   readonly onDeposed: (channel: Channel) => void;
 }
 
-/** Watches the channels on which answers are due. */
+/** Watches the channels on which responses are due. */
 export class LeaderScout {
   readonly #environment: Environment;
   readonly #options: ScoutOptions;
   readonly #muteMs: number;
   readonly #watched = new Set<Channel>();
   readonly #dials = new Set<{ readonly address: HostAddress; readonly sinceMs: number }>();
-  /** When nodes were asked, of those that were recently. */
+  /** When each recently asked node was last sent a status request, by address. */
   readonly #askedMs = new Map<string, number>();
-  /** The nodes to which a web page is connecting for a question. */
+  /** The nodes to which a web page is connecting for a status request (rule 6). */
   readonly #asking = new Set<string>();
-  /** The timelines of the hosts that have answered as a primary. A host may be another name of a member. */
+  /** The timeline of each host that responded as a primary. A host may be an alias of a member. */
   readonly #timelines = new Map<string, number | undefined>();
   #seedTurn = 0;
   #otherSiteMs = -Infinity;
@@ -99,11 +100,11 @@ export class LeaderScout {
     this.#checkSoon();
   }
 
-  /** Watches an attempt to connect, until the returned function is called. @param distanceMs As `Channel.distanceMs`. */
+  /** Watches an attempt to connect (rule 4), until the returned function is called. */
   watchDial(address: HostAddress, distanceMs: number): () => void {
     // The handshakes of TCP, TLS, WebSocket and the login take four round trips.
     const dial = { address, sinceMs: this.#environment.clock.monotonicMs() + 2 * distanceMs };
-    // The client may be unable to reach the reported addresses, and must not be sent there from one that it does reach.
+    // The reported addresses may be unreachable, so do not leave a URL's host for one of them.
     const { members, areMembersInUrl } = this.#options.topology;
     if (!this.#isClosed && (areMembersInUrl || members.some((each) => isSame(each, address)))) {
       this.#dials.add(dial);
@@ -244,7 +245,7 @@ export class LeaderScout {
     scheduleUpkeep(clock, STATUS_MS, () => channel.close());
   }
 
-  /** @param suspects Other channels to the node that just answered, which may be dead. */
+  /** @param suspects Other channels to the node that just responded, which may be dead. */
   #handleStatus(reader: FrameReader, from: Channel, suspects: readonly Channel[]): void {
     if (!reader.next() || reader.id !== STATUS_ID) return;
     from.close();

@@ -1,16 +1,16 @@
 /**
- * Chooses the nodes for reads that any node may answer.
+ * Chooses the nodes for reads that any node may serve.
  *
- * 1. Nodes are ranked: the client's zone, then its region, then the rest. The next rank is used only while no node of a
- *    better one is up and current.
- * 2. Within a rank, reads take turns among the nodes whose round trip is within `NEAR_MS` of the shortest. All nodes of a
- *    region share one round trip, so one connection measures a region.
- * 3. The client uses at most `USED_MAX` nodes, in an order that it draws. So many clients spread over a hundred nodes.
- * 4. A node lags if it lacks a version of which another node told `PROBE_MS` before it was asked. Such a node gets reads
- *    only if no other is ready.
+ * 1. Nodes are ranked: the client's zone, then its region, then the rest. The next rank is used
+ *    only while no node of a better one is up and current.
+ * 2. Within a rank, reads rotate among the nodes. In the last rank, only those take part whose
+ *    round trip is within `NEAR_MS` of the shortest. One connection measures a whole region.
+ * 3. The client prefers `USED_MAX` nodes in a random order, so many clients spread over many nodes.
+ * 4. A node lags if it lacks a version that another node reported `PROBE_MS` before the ping. Such
+ *    a node gets reads only if no other is ready.
  *
- * None of this is needed for correctness: each read carries the newest version that the client has seen, and a node does
- * not answer with older data.
+ * None of this is needed for correctness: each read carries the newest version that the client has
+ * seen, and a node does not respond with older data.
  */
 import { type Environment, backoffDelayMs, isKvsError, scheduleUpkeep } from "@kvs/env/internal";
 import { type Channel, type ChannelHandlers } from "./channel.ts";
@@ -19,20 +19,17 @@ import { describeHost } from "./connection-url.ts";
 import { type Dialer } from "./dialer.ts";
 import { type ReadNode, type Topology } from "./topology.ts";
 
-/** How long the client leaves a node alone that failed or could not answer. */
+/** How long the client sends nothing to a node that failed or could not serve a read. */
 const PAUSE_MS = 250;
-/**
- * The client pings a node whose answers are this late, and abandons it after the same time again. Other nodes can
- * answer these reads.
- */
+/** A node whose responses are this late is pinged, and abandoned after the same time again. */
 const SILENT_MS = 1000;
-/** More nodes than this answer more than one client can ask. */
+/** This many nodes can serve more reads than one client can send. */
 const USED_MAX = 8;
 /** Round trips that differ by less count as equal. Zones of one region are closer, and regions further apart. */
 const NEAR_MS = 15;
 /** The interval of the pings that measure round trip and lag, while the client reads. */
 const PROBE_MS = 1000;
-/** A node that could not answer a read is passed over for so long, and twice as long each time that it happens again soon. */
+/** How long other nodes are preferred after a failed read. It doubles if that recurs soon. */
 const DISTRUST = { firstMs: 1000, maxMs: 30_000 };
 /** The rank of a node that is not known to be in the client's region. */
 const ELSEWHERE = 2;
@@ -41,27 +38,27 @@ export interface MemberChannelsOptions {
   readonly topology: Topology;
   readonly dialer: Dialer;
   readonly settings: ClientSettings;
-  /** The first read is about to be sent, so the locations of the nodes are needed. */
+  /** Called before the first read is sent, when the nodes' locations become necessary. */
   readonly onFirstRead: () => void;
   /** Takes a channel that gets no more reads. Those that are pending there may finish. */
   readonly retire: (channel: Channel) => void;
 }
 
 export interface MemberHandlers extends Omit<ChannelHandlers, "onGoodbye"> {
-  /** There may be a channel to send on. */
+  /** Called when `pick` may have a channel again. */
   readonly onOpened: () => void;
 }
 
 interface Member {
   node: ReadNode;
-  /** Its place among equally good nodes. */
+  /** A random number that orders equally good nodes. */
   readonly tieBreaker: number;
   channel: Channel | undefined;
   isOpening: boolean;
   /** Whether its connection broke, or the last attempt to connect failed. */
   isDown: boolean;
   isLagging: boolean;
-  /** The version that it must have by the answer to the latest probe. */
+  /** The node lags if its response to the latest ping reports an older version than this. */
   dueVersion: number;
   /** The client sends nothing to the node until then. */
   pausedUntilMs: number;
@@ -71,15 +68,15 @@ interface Member {
   failures: number;
 }
 
-/** The connections for reads that any node may answer. They open on demand. */
+/** The connections for reads that any node may serve. They open on demand. */
 export class MemberChannels {
   readonly #environment: Environment;
   readonly #options: MemberChannelsOptions;
   readonly #handlers: MemberHandlers;
   readonly #members = new Map<string, Member>();
-  /** The nodes to be connected to. It is `undefined` after anything has changed that they depend on. */
+  /** The cached result of `#choose`; `undefined` after any of its inputs has changed. */
   #chosen: readonly Member[] | undefined;
-  /** The time of the latest probe, and the newest version of which a node had told by then. */
+  /** The time of the latest probe, and the newest version that any node had reported by then. */
   #probed = { atMs: -Infinity, version: 0 };
   #pickedMs: number | undefined;
   #turn = 0;
@@ -93,10 +90,10 @@ export class MemberChannels {
   }
 
   /**
-   * A channel that is ready. After `undefined`, the handler `onOpened` signals when to try again.
+   * Returns a ready channel. After `undefined`, `onOpened` signals when to try again.
    *
-   * @param hasPoll Whether the frame has the poll of a live query. It goes to the first node in the client's order: a node that
-   *   has not answered the poll before it sends the whole result at once, so polls that took turns would never rest.
+   * @param hasPoll Whether the frame polls a live query. Polls always go to the first node, because
+   *   a node that did not serve the previous poll sends the whole result without waiting.
    */
   pick(hasPoll: boolean): Channel | undefined {
     const nowMs = this.#environment.clock.monotonicMs();
@@ -116,7 +113,7 @@ export class MemberChannels {
     return ready[hasPoll ? 0 : this.#turn % ready.length]?.channel;
   }
 
-  /** Avoids a node for a while after it could not answer a read. */
+  /** Avoids a node for a while after it could not serve a read. */
   avoid(channel: Channel): void {
     const member = this.#members.get(describeHost(channel.address));
     if (member === undefined) return;
@@ -133,7 +130,7 @@ export class MemberChannels {
     return this.#members.get(describeHost(channel.address))?.channel === channel;
   }
 
-  /** Takes note of the answer to a ping, which tells the node's round trip and version. */
+  /** Handles a ping's response, which has updated the channel's round trip and version. */
   handlePingResponse(channel: Channel): void {
     if (!this.has(channel)) return;
     const member = this.#members.get(describeHost(channel.address))!;
@@ -141,7 +138,7 @@ export class MemberChannels {
     this.#chosen = undefined;
   }
 
-  /** @param newestVersion The newest version of which any node has told. */
+  /** Pings silent nodes, and probes for lag. @param newestVersion The newest that any reported. */
   sweep(nowMs: number, newestVersion: number): void {
     for (const { channel } of this.#members.values()) {
       const isResponseDue = channel !== undefined && channel.silentMs(nowMs) > 0;
@@ -198,7 +195,7 @@ export class MemberChannels {
     return chosen;
   }
 
-  /** Those of the best rank, and unless they are in the client's region or zone, with the shortest round trips. */
+  /** The members of the best rank. In the rank `ELSEWHERE`, only those with short round trips. */
   #nearest(members: readonly Member[]): readonly Member[] {
     const best = Math.min(...members.map((member) => this.#rankOf(member)));
     const ranked = members.filter((member) => this.#rankOf(member) === best);
@@ -275,8 +272,8 @@ export class MemberChannels {
       },
     });
     if (!channel.isAlive) return;
-    // The hosts of the URL may be of a standby. A linearizable read that is spread names no level, and a standby would answer
-    // it from the data that it has.
+    // A host of the URL may belong to a standby. A spread linearizable read carries no consistency
+    // level, so a standby would serve it from stale data.
     const isWrongSite = settings.spreadReads
       ? !topology.isUsable(channel, address)
       : topology.isReplaced(channel, address);
@@ -326,8 +323,8 @@ function isFit({ isDown, isLagging, distrustedUntilMs }: Member, nowMs: number):
 }
 
 /**
- * The nodes whose connections measure the round trips: the first of each region, and the first few that have none. They
- * stay connected although they are far, because one slow answer must not count for good.
+ * The nodes whose connections measure round trips: the first of each region, and nodes without a
+ * region. They stay connected even if they seem far, so that one slow response is not final.
  */
 function oneOfEachRegion(members: readonly Member[]): Member[] {
   const firsts = new Map<Member | string, Member>();

@@ -19,9 +19,9 @@ const LEARN_MS = 60_000;
 export interface NodeHandlers extends PoolHandlers {
   /** Requests the cluster status over this channel. */
   readonly requestStatus: (channel: Channel) => Promise<ClusterStatus>;
-  /** When the oldest pending request of a channel was sent. */
+  /** Since when a response is due on a channel; `undefined` if none is. */
   readonly dueSinceMs: (channel: Channel) => number | undefined;
-  /** The channel's pending requests must move to another node, except for steps of cursors. */
+  /** Moves a channel's pending requests to another node, except for those of cursors. */
   readonly retryElsewhere: (channel: Channel, cause: KvsError) => void;
 }
 
@@ -31,18 +31,18 @@ export interface NodeOptions {
   readonly tls: TlsSource;
   readonly login: ClientLogin;
   readonly onEvent: ((event: ClientEvent) => void) | undefined;
-  /** True over a platform's WebSocket. Such a client prefers the hosts of its URL, and sees a frame only once it is whole. */
+  /** True over a platform's WebSocket. Such a client prefers the hosts of its URL (topology.ts). */
   readonly isWeb?: boolean;
   readonly explainFailure?: FailureExplainer;
 }
 
 /**
- * The connections to a server or a cluster, and its topology. The client learns the members from status answers, and
- * the leader from those and from `NOT_LEADER` errors.
+ * The connections to a server or a cluster: `pool` leads to the leader, and `members` to the nodes
+ * for reads that any node may serve. The client learns the members from status responses, and the
+ * leader from those and from `NOT_LEADER` errors.
  */
 export class NodeConnections {
   readonly pool: ConnectionPool;
-  /** For reads that any node may answer. */
   readonly members: MemberChannels;
   readonly #topology: Topology;
   readonly #scout: LeaderScout;
@@ -91,13 +91,13 @@ export class NodeConnections {
     return this.#topology.isOnStandby;
   }
 
-  /** Sends a frame of requests. */
+  /** Sends a frame (channel.ts), and has leader-scout.ts watch for late responses. */
   send(channel: Channel, frame: Uint8Array): void {
     channel.send(frame);
     this.#scout.watch(channel);
   }
 
-  /** Maintains the connections and refreshes the member list. @param newestVersion As `MemberChannels.sweep`. */
+  /** Maintains the connections, and refreshes the member list when that is due. */
   sweep(nowMs: number, newestVersion: number): void {
     this.pool.sweep(nowMs);
     this.members.sweep(nowMs, newestVersion);
@@ -130,7 +130,7 @@ export class NodeConnections {
   #learn(status: ClusterStatus, address: HostAddress): void {
     if (this.#topology.learn(status, address)) this.pool.followLeader();
     for (const gone of this.members.dropRemoved()) {
-      this.pool.retire(gone); // its cursors may be read to their end
+      this.pool.retire(gone); // its open cursors can still finish
       this.#handlers.retryElsewhere(gone, nodeRemovedError());
     }
   }

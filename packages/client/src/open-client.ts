@@ -17,7 +17,7 @@ import { RemoteExecutor } from "./remote-executor.ts";
 export interface OpenClient {
   readonly database: string;
   readonly executor: RemoteExecutor;
-  /** Makes a dispatcher with a login of its own, which is not connected yet. */
+  /** Creates a dispatcher with its own login. It is not connected yet. */
   readonly newDispatcher: () => Dispatcher;
 }
 

@@ -1,15 +1,17 @@
 /**
- * Sends the requests of one channel at the rate that its server allows, after it has answered `RATE_LIMITED`, or has
- * refused a write as `OVERLOADED`.
+ * Sends the requests of one channel at the rate that its server allows, after the server has
+ * responded `RATE_LIMITED`, or has refused a write as `OVERLOADED`.
  *
- *   sending ──(a refusal)──▶ pausing ──(the time has passed, all refusals are here)──▶ sending ──(none waits)──▶ done
+ *   sending ──(refusal)──▶ pausing ──(delay over, all refusals in)──▶ sending ──(empty)──▶ done
  *
- * 1. Refused requests and new ones wait in one queue, and leave in the order of their calls.
- * 2. The first that was refused for a rate leaves first and on the same channel: the server refuses all others until it
- *    is back.
- * 3. After a pause, as many leave as got through before it. Then 1, 2, 4 … more follow, each group when the one before
- *    is answered. Repeating all of them each time would cost the server more than executing them.
- * 4. Without a rate, frames of reads do not wait: the server may have room for them, and none for writes.
+ * 1. Refused requests and new ones wait in one queue, and are sent in call order.
+ * 2. The first request that got `RATE_LIMITED` is resent first and on the same channel, because the
+ *    server refuses all others until it is back.
+ * 3. After a pause, as many requests are sent as were accepted before it. Then groups of 1, 2, 4 …
+ *    follow, each when the previous one has settled. Refusing all of them again and again would
+ *    cost the server more than executing them.
+ * 4. After `OVERLOADED` alone, frames without writes do not wait: the server may have room for
+ *    them.
  */
 import { type Environment, type KvsError, type Timer, assert } from "@kvs/env/internal";
 import { FRAME_TARGET_BYTES } from "@kvs/protocol/internal";
@@ -19,11 +21,11 @@ import { type PendingRequests } from "./pending-requests.ts";
 import { type RequestFrame, RequestFrames } from "./request-frames.ts";
 import { type WriteSession } from "./write-session.ts";
 
-/** The least pause, and the most that is added to each at random, so that clients do not return together. */
+/** The shortest pause, and the most jitter added to one, so that clients do not return together. */
 const PAUSE_MS = 25;
-/** A slow request holds up the next group for this long at most. It may wait for a lock that one of them would free. */
+/** The longest wait for a group. A slow request may need a lock that a queued one would free. */
 const GROUP_MS = 50;
-/** A request with less time left is not sent: its answer could be late, and the outcome of a write unknown. */
+/** A request with less time left is not sent, since a timeout would leave its outcome unknown. */
 const TIME_LEFT_MIN_MS = 100;
 
 export interface PacerDependencies {
@@ -31,9 +33,9 @@ export interface PacerDependencies {
   readonly session: WriteSession;
   readonly pending: PendingRequests;
   readonly send: (channel: Channel, frame: RequestFrame, nowMs: number) => void;
-  /** Takes back requests whose channel accepts no more. */
+  /** Takes the queued requests when the channel accepts no more. */
   readonly sendElsewhere: (requests: readonly PendingRequest[]) => void;
-  /** No request waits any more. */
+  /** Called when the queue is empty, after which this pacer is not used. */
   readonly onDone: () => void;
 }
 
@@ -45,7 +47,7 @@ export class Pacer {
   #isSorted = true;
   /** The first request that was refused since the last pause. Set while pausing. */
   #first: PendingRequest | undefined;
-  /** Whether that request, and whether any, was refused for a rate. */
+  /** Whether `#first` got `RATE_LIMITED`, and whether any request of this pacer did. */
   #isFirstRateLimited = false;
   #isRateLimited = false;
   #error: KvsError | undefined;
@@ -62,7 +64,7 @@ export class Pacer {
     this.#frames = new RequestFrames(deps.session);
   }
 
-  /** Whether a request was refused since the last ones left. */
+  /** Whether a request was refused since the last group was sent. */
   get isPausing(): boolean {
     return this.#first !== undefined;
   }
@@ -72,7 +74,7 @@ export class Pacer {
     return this.#isRateLimited || requests.some(({ kind }) => kind.isWrite);
   }
 
-  /** Takes a request that the server has refused. @param waitMs How long to pause, if it is the first. */
+  /** Queues a refused request. @param waitMs How long to pause, unless a pause has begun. */
   addRefused(request: PendingRequest, error: KvsError, waitMs: number): void {
     assert(request.channel === this.#channel, "a request is paced on the channel that refused it");
     const { random } = this.#deps.environment;
@@ -94,7 +96,7 @@ export class Pacer {
     this.#proceedAfter(Math.max(PAUSE_MS, waitMs) + random.nextFloat() * PAUSE_MS);
   }
 
-  /** Takes requests that would overtake those that wait. If they run out of time, they fail as those were refused. */
+  /** Queues requests behind the refused ones. The latest refusal will explain their timeout. */
   hold(requests: readonly PendingRequest[]): void {
     for (const request of requests) {
       request.lastError = this.#error;
@@ -103,13 +105,13 @@ export class Pacer {
     }
   }
 
-  /** Call it after each frame of answers. */
+  /** Call it after each frame of responses. Sends the next group if the last one has settled. */
   handleResponses(): void {
     if (this.#first === undefined && this.#group.every(({ isSettled }) => isSettled))
       this.#proceed();
   }
 
-  /** Gives up all that wait, in the order of their calls. */
+  /** Ends the pacer, and returns its queued requests in call order. */
   takeAll(): PendingRequest[] {
     const requests = this.#first === undefined ? this.#queue : [this.#first, ...this.#queue];
     this.#first = undefined;
@@ -159,7 +161,7 @@ export class Pacer {
     else this.takeAll();
   }
 
-  /** Whether a request that followed the first refused one is unanswered. It would be overtaken by those that wait. */
+  /** Whether a request sent after `#first` has no response yet. The queue would overtake it. */
   #awaitsRefusals({ id, sentMs }: PendingRequest): boolean {
     for (const other of this.#deps.pending.all()) {
       const isAfter = other.id > id && other.sentMs >= sentMs;

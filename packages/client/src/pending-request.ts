@@ -3,19 +3,19 @@ import { type FrameReader, type RequestKind } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
 import type { RequestFrames } from "./request-frames.ts";
 
-/** Decodes an answer that arrived over `channel`. */
+/** Decodes a successful response that arrived over `channel`. */
 export type ResponseReader<T> = (reader: FrameReader, channel: Channel) => T;
 
 /**
- * A request from the call to its answer.
+ * A request from the call to its response. In any state, it fails at its deadline.
  *
- *   written ──▶ queued ──▶ sent ──(answer)──▶ settled
+ *   written ──▶ queued ──▶ sent ──(response)──▶ settled
  *      ▲                    │
- *      └──(may be repeated)─┘
+ *      └──────(retry)───────┘
  */
 export class PendingRequest<T = unknown> {
   readonly kind: RequestKind;
-  /** Unique within the client until the counter wraps at 2^32. */
+  /** Unique among the pending requests. Ids grow in call order, until they wrap at 2^32. */
   readonly id: number;
   deadlineMs: number;
   readonly read: ResponseReader<T>;
@@ -25,21 +25,21 @@ export class PendingRequest<T = unknown> {
   readonly lane: RequestFrames;
   /** Its number among the client's writes, which makes it safe to resend; 0 if it has none. */
   sequence = 0;
-  /** Whether an unanswered copy was sent, which may still be executed. */
+  /** Whether an earlier copy may have been executed, or may still be. Only numbered writes. */
   isInDoubt = false;
-  /** Its bytes, in the frame it was last part of; unset while that frame is being written. */
+  /** An unbound request's bytes are [from, to) of this frame. Unset while that is being filled. */
   frame: Uint8Array | undefined = undefined;
   from = 0;
   to = 0;
-  /** The channel on which it awaits its answer. */
+  /** The channel on which it awaits its response; `undefined` while it waits to be sent. */
   channel: Channel | undefined = undefined;
   /** When it was sent, on the monotonic clock. */
   sentMs = 0;
-  /** The transaction that it belongs to. */
+  /** The id of its transaction, if any. */
   transaction: string | undefined = undefined;
   /** The span of its call, if that is traced. */
   span: Span | undefined = undefined;
-  /** Times it was sent and answered with an error. */
+  /** The error responses that count towards the limit in retry-policy.ts. */
   attempts = 0;
   /** The error of the last attempt. */
   lastError: unknown = undefined;
@@ -69,7 +69,6 @@ export class PendingRequest<T = unknown> {
   }
 }
 
-/** Sorts requests in the order of their calls. */
 export function byCallOrder(left: PendingRequest, right: PendingRequest): number {
   return left.id - right.id;
 }

@@ -7,15 +7,15 @@ import { timeoutError, tooManyPendingError } from "./request-error.ts";
 
 export interface PendingOptions {
   readonly settings: ClientSettings;
-  /** Whether the client's user waits for the answer, not only the client itself. */
+  /** Whether the program waits for the response. Only such requests keep the process alive. */
   readonly isAwaited: (request: PendingRequest) => boolean;
-  /** Called when the user starts or stops waiting for any request. */
+  /** Called with true for the first awaited request, and with false when the last one settles. */
   readonly onAwaited: (isAwaited: boolean) => void;
 }
 
-/** The requests that wait for their answers. Each settles exactly once. */
+/** The requests that have not settled, whether queued or sent. Each settles exactly once. */
 export class PendingRequests {
-  /** The longest that a node may hold the poll of a live query. The rest of the timeout is for the answer. */
+  /** The longest that a node may hold a poll. The rest of the timeout is for the response. */
   readonly pollMs: number;
   readonly #options: PendingOptions;
   readonly #requests = new FreshMap<number, PendingRequest>();
@@ -71,8 +71,8 @@ export class PendingRequests {
   }
 
   /**
-   * When the oldest pending request of this channel was sent; `undefined` if there is none. A poll counts from the end of
-   * its wait, or every idle reader of a live query would keep asking the other nodes why its answer is late.
+   * Since when a response is due on this channel; `undefined` if none is. A poll counts from the
+   * end of its wait, or an idle live query would keep leader-scout.ts asking the other nodes.
    */
   dueSinceMs(channel: Channel): number | undefined {
     let sinceMs: number | undefined;

@@ -2,8 +2,8 @@ import { FRAME_TARGET_BYTES, FrameWriter, type RequestKind } from "@kvs/protocol
 import { type Channel } from "./channel.ts";
 
 /**
- * Buffers requests that are bound to one connection: steps of cursors, and requests of transactions. The requests of
- * one turn are sent in order, in one frame per connection.
+ * Buffers requests that are bound to one connection: those of cursors and transactions, and the
+ * client's own. The requests of one turn are sent in order, in one frame per connection.
  */
 export class PinnedFrames {
   readonly #writers = new Map<Channel, FrameWriter>();
@@ -50,7 +50,6 @@ export class PinnedFrames {
     return true;
   }
 
-  /** Sends everything. */
   flush(): void {
     for (const [channel, writer] of this.#writers) this.#send(channel, writer);
   }

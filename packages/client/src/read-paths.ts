@@ -23,7 +23,7 @@ export class ReadPaths {
   /** The most recently used path. */
   #anyNode: AnyNodePath | undefined;
 
-  /** @param lane For reads that any node may answer. */
+  /** @param lane The lane for reads that any node may serve. */
   constructor(dispatcher: Dispatcher, lane: RequestFrames, settings: ClientSettings) {
     this.#dispatcher = dispatcher;
     this.#lane = lane;
@@ -38,7 +38,7 @@ export class ReadPaths {
       consistency: level,
       maxStalenessMs: options?.maxStalenessMs ?? maxStalenessMs,
     });
-    // A standby answers a read without options from the data that it has, so this level must be spelled out for it.
+    // A standby serves a plain read from stale data, so "linearizable" must be explicit there.
     const stalenessMs = level === "linearizable" && this.#dispatcher.isOnStandby ? 0 : allowed;
     const isForLeader = stalenessMs === undefined && !spreadReads;
     if (isForLeader || !this.#dispatcher.hasSessions) return this.#dispatcher;
@@ -49,7 +49,7 @@ export class ReadPaths {
   }
 }
 
-/** The path for reads that any node may answer. */
+/** The path for reads that any node may serve. member-channels.ts chooses the node. */
 class AnyNodePath implements RequestPath {
   readonly ids = undefined;
   readonly isRepeatable = true;

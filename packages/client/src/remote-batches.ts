@@ -21,7 +21,7 @@ const CLOSE = requestKind(RequestCode.CURSOR_CLOSE)!;
 /** One batch from a cursor on the server. */
 interface Step<I> {
   readonly items: readonly I[];
-  /** The cursor for the next step; 0 after the last. */
+  /** The server's id of the cursor; 0 after the last step. */
   readonly cursor: number;
   /** Where the cursor lives. */
   readonly channel: Channel;
@@ -29,9 +29,9 @@ interface Step<I> {
   readonly bytes: number;
 }
 
-/** How the items of steps are read. */
+/** Decodes the items of a step. */
 export interface ItemReader<I> {
-  /** Elements of the answer that make an item. */
+  /** The number of array elements in the response that make one item. */
   readonly elements: number;
   readonly read: (reader: FrameReader) => I;
 }
@@ -40,10 +40,10 @@ export interface ItemReader<I> {
 const PREFETCH_BYTES_MAX: number = 64 << 20;
 
 /**
- * A long answer that the server sends step by step.
+ * A long result that the server sends in steps, each of which is one batch.
  *
- * The cursor reads a snapshot that other nodes may not have, so it cannot continue elsewhere. When its server begins to
- * shut down, the client prefetches the rest and serves it from memory.
+ * The cursor reads a snapshot that other nodes may not have, so it cannot continue elsewhere. When
+ * its server begins to shut down, the client prefetches the rest and serves it from memory.
  */
 export class RemoteBatches<I> implements Batches<I> {
   readonly isRepeatable: boolean;
@@ -52,7 +52,7 @@ export class RemoteBatches<I> implements Batches<I> {
   readonly #items: ItemReader<I>;
   /** Where the cursor lives; unset before the first step. */
   #channel: Channel | undefined;
-  /** 0 once the last step was read, or one failed: that closes the cursor, too. */
+  /** The server's id of the cursor while it is open, and otherwise 0. A failed step closes it. */
   #cursor = 0;
   /** Steps that were fetched and not yet returned. */
   readonly #prefetched: (readonly I[])[] = [];
@@ -82,7 +82,7 @@ export class RemoteBatches<I> implements Batches<I> {
     return { items: items ?? [], isEnd: !isMore, loginEnd };
   }
 
-  /** Requests leave at the end of the turn, so a caller that went on at once would hold this one back. */
+  /** Prefetches a step. Resolves once the request is sent, which a busy caller would delay. */
   readAhead(itemsMax: number): Promise<void> | undefined {
     if (this.#cursor === 0 || this.#prefetched.length > 0) return undefined;
     void this.#read(itemsMax);
@@ -151,7 +151,7 @@ export class RemoteBatches<I> implements Batches<I> {
     return { cursor, channel, items, bytes: reader.messageBytes };
   };
 
-  /** A request about the cursor, whose second field `write` writes. */
+  /** Sends a request with two fields: the cursor's id, and what `write` writes. */
   #sendOnCursor<R>(
     kind: RequestKind,
     write: (frame: FrameWriter) => void,

@@ -172,7 +172,7 @@ export class RemoteCluster implements Cluster {
   async getActiveNodes(): Promise<ClusterMember[]> {
     const { kind, answer } = REQUEST_FORMATS.clusterStatus;
     for (let left = LEADERS_MAX; ; left--) {
-      // Only the leader knows which members are active. Each answer points the dispatcher to it.
+      // Only the leader knows which members are active. Each response points the dispatcher to it.
       const status = await sendRaw(
         this.#dispatcher,
         kind,

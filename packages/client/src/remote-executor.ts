@@ -35,9 +35,13 @@ import { sendRequest } from "./send-request.ts";
 const BEGIN = requestKind(RequestCode.BEGIN)!;
 const BEGIN_AHEAD = { ...requestKind(RequestCode.BEGIN_AHEAD)!, name: BEGIN.name };
 
-/** Answers requests by asking a server, or a cluster. */
+/**
+ * Executes requests on a server or a cluster. `execute` chooses a path (request-path.ts), and
+ * send-request.ts writes the request into it. The path of a plain put is the dispatcher itself, and
+ * the header of dispatcher.ts follows the put from there to the socket and back.
+ */
 export class RemoteExecutor implements DatabaseExecutor {
-  /** That of the present login. */
+  /** The dispatcher of the current login. `reauthenticate` replaces it. */
   dispatcher: Dispatcher;
 
   constructor(dispatcher: Dispatcher) {
@@ -72,7 +76,10 @@ export class RemoteExecutor implements DatabaseExecutor {
     };
   }
 
-  /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */
+  /**
+   * Polls live queries. If no node is available and every query already has a result, it pauses and
+   * reports no change, so that the caller keeps its results and polls again.
+   */
   async #poll(path: RequestPath, request: LiveRequest | LiveAllRequest): Promise<unknown> {
     const { dispatcher } = this;
     const waitMs = Math.min(request.waitMs, dispatcher.pollMs);
@@ -90,7 +97,7 @@ export class RemoteExecutor implements DatabaseExecutor {
     }
   }
 
-  /** Begins a transaction on any available connection. */
+  /** Begins a transaction. With `isAhead`, it does not wait for the server if it can avoid it. */
   async begin({ claims, ...options }: BeginOptions): Promise<TransactionExecutor> {
     const { dispatcher } = this;
     const path = claims === undefined ? dispatcher : pathWithClaims(dispatcher, claims);

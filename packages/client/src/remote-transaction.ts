@@ -35,15 +35,13 @@ const ONCE = requestKind(RequestCode.ONCE)!;
 const OUTCOME = requestKind(RequestCode.OUTCOME)!;
 
 /**
- * The unanswered AT_COMMITs of a channel beyond which each transaction sends one at a time. Older servers stop reading a connection
- * at 4096 requests. If they all waited for a lock, the server would never read the commit that releases the lock.
+ * With this many pending AT_COMMITs on a channel, each transaction sends only one at a time. Older
+ * servers stop reading a connection at 4096 requests. If those all waited for a lock, the server
+ * would never read the commit that releases the lock.
  */
 const AT_COMMITS_MAX = 1024;
 
-/**
- * After these errors it is useless to ask for a commit's outcome: the deadline has passed, or the cluster has forgotten
- * it.
- */
+/** After these errors, a commit's outcome cannot be requested: it is too late, or forgotten. */
 const FINAL_CODES: ReadonlySet<string> = new Set(["DEADLINE_EXCEEDED", "SESSION_EXPIRED"]);
 
 /** After these errors the client cannot know what the transaction has written. */
@@ -69,14 +67,15 @@ interface WrittenRequest {
 }
 
 /**
- * A transaction that a server holds for one connection. Its requests use that connection, in call order. An unanswered
- * request ends the transaction, which must not commit without it.
+ * A transaction that a server holds for one connection. Its requests use that connection, in call
+ * order (pinned-frames.ts). A lost response ends the transaction, because it must not commit
+ * without that request.
  */
 export class RemoteTransaction implements TransactionExecutor, RequestPath {
-  /** It changes, with number and channel, if its begin has to be repeated. */
+  /** The id, `#number` and `#channel` change if a failed BEGIN_AHEAD is retried. */
   id: string;
   readonly pinned: ChannelPath;
-  /** The server generates the ids, since requests of a transaction are never resent. */
+  /** The server generates document ids, since no request is executed twice in a transaction. */
   readonly ids = undefined;
   readonly isRepeatable = false;
   #number: number;
@@ -88,7 +87,6 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   #preparedAs: string | undefined;
   #unconfirmed: UnconfirmedBegin | undefined;
   #written: WrittenRequest | undefined;
-  /** Why it could not begin. */
   #beginError: unknown;
 
   constructor(dispatcher: Dispatcher, begun: BegunTransaction) {
@@ -99,7 +97,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     this.pinned = dispatcher;
   }
 
-  /** Lets it take requests while its BEGIN_AHEAD is unanswered. */
+  /** Accepts requests before BEGIN_AHEAD has its response. @param begin Retries a failed begin. */
   awaitBegin(begun: Promise<unknown>, begin: () => Promise<BegunTransaction>): void {
     const lose = (): Promise<never> => Promise.reject(transactionLostError(this.id, undefined));
     this.#unconfirmed = new UnconfirmedBegin({
@@ -157,7 +155,11 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return response;
   }
 
-  /** @param afterWrites Of a write of `atCommit`. The first is admitted for all, or a client with a low limit could never commit. */
+  /**
+   * @param afterWrites For a write of `atCommit`, the number of such writes before it. Only the
+   *   first is checked against the client's limits, or a client with a low limit could never
+   *   commit.
+   */
   begin(kind: RequestKind, fields: number, afterWrites?: number): FrameWriter {
     this.#requireOpen();
     if (!afterWrites) this.#dispatcher.admit(kind);
@@ -201,7 +203,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return response;
   }
 
-  /** Keeps the bytes of the request, since its caller may change its objects before it is sent again. */
+  /** Submits behind an unconfirmed begin. Keeps the bytes, as the caller's objects may change. */
   #submitEarly<T>(
     unconfirmed: UnconfirmedBegin,
     kind: RequestKind,
@@ -282,7 +284,10 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
       : this.#commitEarly(this.#unconfirmed, commit);
   }
 
-  /** A commit follows an unanswered begin only if its outcome can be asked for, and no caller would be left without an answer. */
+  /**
+   * Sends the commit behind an unconfirmed begin only if its outcome can be requested later, and no
+   * caller awaits an earlier request. Otherwise it waits for the begin.
+   */
   async #commitEarly(
     unconfirmed: UnconfirmedBegin,
     commit: () => Promise<number>,
@@ -297,11 +302,11 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return commit();
   }
 
-  /** If the answer is lost and the cluster has sessions, asks it for the outcome. */
+  /** Sends the commit. With a session, it is numbered, so that a lost outcome can be requested. */
   async #sendCommit(span: Span | undefined, afterWrites: number): Promise<number> {
     const dispatcher = this.#dispatcher;
     const { session, hasSessions } = dispatcher;
-    dispatcher.requireOpen(); // or its connection could close before the answer
+    dispatcher.requireOpen(); // or its connection could close before the response
     const fields = afterWrites === 0 ? [this.#number] : [this.#number, afterWrites];
     if (!hasSessions) {
       const frame = dispatcher.beginAdmittedOn(this.#channel, COMMIT, fields.length);
@@ -331,7 +336,8 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   /** Returns the error of a numbered commit if it is worth asking for the outcome, and otherwise throws. */
   #throwUnlessInDoubt(error: unknown): KvsError {
     if (isKvsError(error, "SESSION_EXPIRED") && error.outcome === "none") {
-      // Other writes are sent again in a new session. A commit cannot be, so its transaction has to run again.
+      // Other writes are resent in a new session. A commit cannot be, so the transaction must
+      // rerun.
       throw transactionLostError(this.id, error, `the session of transaction ${this.id} has ended`);
     }
     const isOpen = isKvsError(error) && error.outcome === "unknown" && !FINAL_CODES.has(error.code);
@@ -339,7 +345,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return error;
   }
 
-  /** @throws {KvsError} `CONNECTION_LOST` (outcome none): it is rolled back. `cause`: the outcome stays unknown. */
+  /** @throws {KvsError} `CONNECTION_LOST` if it was rolled back; `cause` if that stays unknown. */
   async #askOutcome(session: number, sequence: number, cause: KvsError): Promise<number> {
     let version: number;
     try {
@@ -387,7 +393,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     this.#sendRollback();
   }
 
-  /** Sends a rollback without waiting for its answer. */
+  /** Sends a rollback without waiting for its response. */
   #sendRollback(): void {
     if (!this.#channel.isAlive) return;
     try {
@@ -400,7 +406,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   }
 }
 
-/** Whether a kind of request is made WITHIN a transaction; others are about it. */
+/** Whether a request is wrapped in WITHIN. The others, such as ROLLBACK, are not about data. */
 function isData({ code }: RequestKind): boolean {
   return requestFormat(code)?.scope === "data";
 }

@@ -5,7 +5,10 @@ import { type PendingRequest } from "./pending-request.ts";
 
 const CHECK_THE_DATA = "it may or may not have taken effect, so check the data before you retry";
 
-/** The error of a request that missed its deadline. One that still waited for a rate or for room fails as the server refused. */
+/**
+ * The error of a request that missed its deadline. A request that was still waiting to be resent
+ * after `RATE_LIMITED`, or a write after `OVERLOADED`, fails with that error instead.
+ */
 export function timeoutError(
   request: PendingRequest,
   timeoutMs: number,
@@ -32,13 +35,13 @@ export function lostRequestError({ kind, transaction }: PendingRequest, cause: K
   return new KvsError("CONNECTION_LOST", message, { outcome: "unknown", cause, details });
 }
 
-/** How a server refuses a request that it does not know: alone, or inside another request. */
+/** Matches a server's error for an unknown request code, alone or inside another request. */
 const UNKNOWN_REQUEST =
   /^PROTOCOL_.* request with code (\d+)(?:;| is no write| is not made within| is not read-only)/;
 
 /**
- * Returns a server's error as the caller gets it. A server knows only the number of a request that is
- * newer than itself, and takes it for a malformed field if another request wraps it.
+ * Turns an older server's error for an unknown request into advice to upgrade. The server knows
+ * only the request's code, and reports a malformed field if another request wraps it.
  */
 export function explainUnknownRequest(error: KvsError): KvsError {
   const found = UNKNOWN_REQUEST.exec(error.message);
@@ -48,7 +51,7 @@ export function explainUnknownRequest(error: KvsError): KvsError {
   return protocolError("PROTOCOL_UNKNOWN_CODE", message, { details: error.details, cause: error });
 }
 
-/** The error of a request whose answer cannot be decoded. */
+/** The error of a request that succeeded, but whose response cannot be decoded. */
 export function malformedResponseError({ kind }: PendingRequest, cause: unknown): KvsError {
   const outcome = kind.isWrite ? "applied" : "none";
   const message = `the response to the request "${kind.name}" cannot be decoded`;

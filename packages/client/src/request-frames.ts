@@ -8,34 +8,37 @@ import {
 import { type PendingRequest, byCallOrder } from "./pending-request.ts";
 import { type WriteSession } from "./write-session.ts";
 
-/** A frame that waited longer than this for a connection gets new deadlines. */
+/** A frame that was queued for this long is rewritten with its requests' remaining timeouts. */
 const STALE_MS = 50;
-/** The fields of a ONCE that precede those of its request. */
+/** A numbered write is wrapped in a ONCE request, which puts this many fields before its own. */
 export const ONCE_FIELDS = 5;
 
-/** A frame, and the requests in it. */
 export interface RequestFrame {
   readonly bytes: Uint8Array;
   readonly requests: readonly PendingRequest[];
   readonly startedMs: number;
-  /** The session that its writes were numbered for; `undefined` if it has none with a number. */
+  /** The session id in its numbered writes: 0 if unset or mixed, `undefined` without any. */
   readonly session: number | undefined;
 }
 
 /**
- * Packs requests into frames, and queues the frames in order until a connection is ready.
+ * A lane: it packs requests into frames, and queues the frames in order until dispatcher.ts takes
+ * them for a channel.
  *
- * A request that fails before its frame is sent is removed from the frame. It must not execute after its caller was
- * told that it had no effect.
+ *   begin, end, add ──▶ the frame being filled ──(finishFrame)──▶ queue ──(take)──▶ dispatcher.ts
+ *
+ * A request that fails before its frame is sent is removed from the frame. It must not execute
+ * after its caller was told that it had no effect.
  */
 export class RequestFrames {
   readonly #writer = new FrameWriter();
   readonly #session: WriteSession;
+  /** Whether the request between `begin` and `add` is a numbered write. */
   #isNumbered = false;
-  /** Requests of the frame being filled, and when the first of them came. */
+  /** The requests in `#writer`, and when the first of them was added. */
   #filling: PendingRequest[] = [];
   #startedMs = 0;
-  /** The session of its numbered writes; 0 if they belong to different sessions. */
+  /** The `RequestFrame.session` of the frame being filled. */
   #fillingSession: number | undefined;
   #queue: RequestFrame[] = [];
 
@@ -43,7 +46,7 @@ export class RequestFrames {
     this.#session = session;
   }
 
-  /** Whether a frame waits for a connection; drops frames whose requests are all settled or overdue. */
+  /** Whether a frame is queued. Drops leading frames whose requests no longer need sending. */
   hasQueued(nowMs: number): boolean {
     const queued = this.#queue;
     while (queued.length > 0) {
@@ -53,17 +56,16 @@ export class RequestFrames {
     return queued.length > 0;
   }
 
-  /** Whether the next frame has writes with numbers. */
+  /** Whether the oldest frame has numbered writes. Call `hasQueued` first. */
   get needsSession(): boolean {
     return this.#queue[0]?.session !== undefined;
   }
 
-  /** Whether the frame being filled holds requests. */
   get isFilling(): boolean {
     return this.#filling.length > 0;
   }
 
-  /** The requests in the frame being filled. */
+  /** The number of requests in the frame being filled. */
   get count(): number {
     return this.#filling.length;
   }
@@ -73,12 +75,12 @@ export class RequestFrames {
     return this.#writer.sizeBytes >= FRAME_TARGET_BYTES;
   }
 
-  /** When the first request of the frame being filled came. */
+  /** When the first request was added to the frame being filled. */
   get startedMs(): number {
     return this.#startedMs;
   }
 
-  /** Begins a request; its fields follow, then `end` and `add`, or `abort`. */
+  /** Begins a request, numbered by write-session.ts if asked. Call `end` or `abort` next. */
   begin(
     kind: RequestKind,
     fields: number,
@@ -103,7 +105,7 @@ export class RequestFrames {
     return true;
   }
 
-  /** Ends the request that was begun. */
+  /** Ends the request that was begun. Call `add` next. */
   end(): void {
     this.#writer.end();
   }
@@ -125,7 +127,7 @@ export class RequestFrames {
     this.#fillingSession = (this.#fillingSession ?? id) === id ? id : 0;
   }
 
-  /** Writes a request once more. */
+  /** Copies a request from its previous frame into the frame being filled. */
   addRetry(request: PendingRequest, nowMs: number): void {
     const { frame, from, to } = request;
     assert(frame !== undefined, "only what was in a frame is written again");
@@ -136,7 +138,7 @@ export class RequestFrames {
     this.#place(request, nowMs);
   }
 
-  /** Writes requests once more, and sorts them among those that wait, in the order of the calls. */
+  /** Merges retries with the queued requests, and packs them all into new frames in call order. */
   insertInOrder(requests: readonly PendingRequest[], nowMs: number): void {
     this.finishFrame();
     const queued = this.#queue.splice(0).flatMap((frame) => frame.requests);
@@ -148,7 +150,7 @@ export class RequestFrames {
     this.finishFrame();
   }
 
-  /** Ends the current frame and queues it. */
+  /** Moves the frame being filled to the queue, unless it is empty. */
   finishFrame(): void {
     if (this.#filling.length === 0) return;
     const bytes = this.#writer.take();
@@ -179,7 +181,7 @@ export class RequestFrames {
   }
 }
 
-/** The frame without settled or overdue requests, and with updated timeouts. */
+/** Drops a frame's settled and overdue requests, and updates the timeouts and session ids. */
 function refresh(frame: RequestFrame, nowMs: number, session: WriteSession): RequestFrame {
   const isOfSession = frame.session === undefined || frame.session === session.id;
   const isFresh = isOfSession && nowMs - frame.startedMs < STALE_MS;
@@ -203,7 +205,10 @@ export function needsSending({ isSettled, deadlineMs }: PendingRequest, nowMs: n
   return !isSettled && deadlineMs > nowMs;
 }
 
-/** Moves a copied write out of an expired session, unless it is in doubt: only its own session knows its outcome. */
+/**
+ * Gives a copied write its current session id, unless it is in doubt: only the session in which it
+ * was sent knows its outcome.
+ */
 function renumber(writer: FrameWriter, request: PendingRequest, session: WriteSession): void {
   const { isNumbered, isInDoubt, sequence } = request;
   assert(isNumbered || !isInDoubt, "only a numbered write is resent in doubt");

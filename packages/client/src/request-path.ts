@@ -11,46 +11,44 @@ import {
 import { type Channel } from "./channel.ts";
 import { type ResponseReader } from "./pending-request.ts";
 
-/** Where requests go: to a database, or within a transaction. */
+/**
+ * Where a request is written: the leader's lane (dispatcher.ts), the lane for any node
+ * (read-paths.ts), or a transaction (remote-transaction.ts). The functions below wrap a path.
+ */
 export interface RequestPath {
   /** The path for requests that are bound to one connection. */
   readonly pinned: ChannelPath;
-  /** Makes the ids of new documents; `undefined`: the server does. */
+  /** Generates the ids of new documents; `undefined` if the server generates them. */
   readonly ids: UuidSource | undefined;
   /** Whether reads may restart on another connection. False in a transaction. */
   readonly isRepeatable: boolean;
   /**
-   * Begins a request: the caller writes its fields into what this returns, and then calls `submit`,
-   * or `abort` if one cannot be written.
+   * Begins a request. The caller writes the fields into the returned frame, and then, without an
+   * `await` in between, calls `submit`, or `abort` if a field cannot be written.
    *
    * @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`, `TXN_ENDED`.
    */
   begin(kind: RequestKind, fields: number): FrameWriter;
   /**
-   * Discards the unfinished request, if any.
+   * Discards the unfinished request, if any, after `error` was thrown while it was written.
    *
-   * @param error Why it could not be written.
-   * @returns Whether to write it once more: it did not fit behind others, and a new frame has begun.
+   * @returns Whether to write it again, because it did not fit and a new frame has begun.
    */
   abort(error: unknown): boolean;
-  /** Ends the request that was begun, and resolves with its answer as decoded by `read`. The server continues the trace of `span`. */
+  /** Ends the request, and resolves with its response. The server continues `span`'s trace. */
   submit<T>(kind: RequestKind, read: ResponseReader<T>, span?: Span): Promise<T>;
 }
 
-/** The path for requests that are valid on one connection only. They never move to another. */
+/** The path for requests that are valid on one connection only, and are never retried. */
 export interface ChannelPath {
   /** Fires with `LOGIN_CHANGED` when the login of these connections is replaced. */
   readonly loginEnd: CancelSignal;
-  /** As `begin`; then `submitOn`, or `abortOn`. @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
+  /** Like `begin`, on this channel. @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter;
   abortOn(channel: Channel): void;
-  /** Resolves at the end of this turn, when its requests have left. */
+  /** Resolves at the end of this turn, when the turn's requests have been sent. */
   endOfTurn(): Promise<void>;
-  /**
-   * As `submit`, for what `beginOn` began.
-   *
-   * @param transaction The id of the transaction that it belongs to.
-   */
+  /** Like `submit`, after `beginOn`. @param transaction The id of the request's transaction. */
   submitOn<T>(
     channel: Channel,
     kind: RequestKind,
@@ -59,7 +57,7 @@ export interface ChannelPath {
   ): Promise<T>;
 }
 
-/** The same path, for the requests of a call that may be traced. */
+/** Wraps a path so that its requests belong to `span`, if the call is traced. */
 export function pathWithSpan(path: RequestPath, span: Span | undefined): RequestPath {
   return span === undefined ? path : tracedPath(path, span);
 }
@@ -68,7 +66,7 @@ function tracedPath(path: RequestPath, span: Span): RequestPath {
   return { ...copyPath(path), submit: (kind, read) => path.submit(kind, read, span) };
 }
 
-/** The same path, for reads as of a version. A server that does not know AT refuses it, where it might ignore a further field. */
+/** Wraps each read in an AT. An older server rejects that, but might ignore an extra field. */
 export function pathAtVersion(path: RequestPath, at: number): RequestPath {
   return {
     ...copyPath(path),
@@ -81,12 +79,12 @@ export function pathAtVersion(path: RequestPath, at: number): RequestPath {
   };
 }
 
-/** The same path, for requests that obey the rules for these claims. A server that does not know AS refuses it. */
+/** Wraps each request in an AS, to apply the rules for `claims`. An older server rejects it. */
 export function pathWithClaims(path: RequestPath, claims: Claims): RequestPath {
   return {
     ...copyPath(path),
     begin(kind, fields) {
-      // A write stays one, so that it gets its number.
+      // The kind keeps `isWrite`, so that a wrapped write is still numbered.
       const frame = path.begin({ ...kind, code: RequestCode.AS }, fields + 2);
       frame.document(claims);
       frame.uint(kind.code);
@@ -95,7 +93,7 @@ export function pathWithClaims(path: RequestPath, claims: Claims): RequestPath {
   };
 }
 
-/** The same path, for writes under a lease. The fields form one array, because a request has room for only 12. */
+/** Wraps each write in a FENCED. The fields form one array, because a request has at most 12. */
 export function pathWithLease(
   path: RequestPath,
   lease: NonNullable<CallerContext["lease"]>,
@@ -125,9 +123,9 @@ export function copyPath(path: RequestPath): RequestPath {
 }
 
 /**
- * Sends one request.
+ * Sends a request whose fields the caller encodes.
  *
- * @param write Writes the fields. If it throws, the promise rejects with that error and nothing is sent.
+ * @param write Writes the fields. If it throws, the promise rejects and nothing is sent.
  */
 // oxlint-disable-next-line eslint/max-params -- one call for each kind of request, side by side
 export function sendRaw<T>(

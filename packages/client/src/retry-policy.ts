@@ -2,72 +2,69 @@ import { type KvsError, type Random, backoffDelayMs } from "@kvs/env/internal";
 import { type RequestKind, retryAfterMsOf } from "@kvs/protocol/internal";
 
 /**
- * Which requests are retried after which failure:
+ * Which requests are retried after which failure. dispatcher.ts asks, and passes a retry on to
+ * retry-queue.ts or pacer.ts. Bound requests, those of cursors and transactions, are never retried.
  *
- * | what happened | reads | writes | steps of cursors |
- * |---|---|---|---|
- * | not sent, the connection was lost | again | again | fails |
- * | sent, the connection was lost | again | with a number: again; else fails: unknown | fails |
- * | answered: retryable, outcome none | again, 6 times | again, 6 times | fails |
- * | answered: over a rate | again, in order, until the deadline | the same | fails; the server lets them wait first |
- * | answered: overloaded | again, 6 times | again, in order; 6 times once it is the first | fails |
- * | answered: a burst of queries has all cursors | again, until the deadline | – | – |
- * | answered: the disk is full | – | fails | fails |
- * | answered: another node leads | again there | again there | fails |
- * | answered: outcome unknown | – | with a number: again; else fails | fails |
- * | answered: any other error | fails | fails | fails |
- * | no answer before the deadline | fails | fails: unknown | fails |
+ * | failure | reads | writes |
+ * |---|---|---|
+ * | connection lost before sending | again | again |
+ * | connection lost after sending | again | again if numbered; else fails as unknown |
+ * | retryable error with outcome none | again, 6 times | again, 6 times |
+ * | `RATE_LIMITED` | again, in order, until the deadline | the same |
+ * | `OVERLOADED` | again, 6 times | again, in order; 6 times once it is the first |
+ * | `TOO_MANY_CURSORS` in a burst of queries | again, until the deadline | – |
+ * | `DISK_FULL` | – | fails |
+ * | `NOT_LEADER` | again, at the leader | again, at the leader |
+ * | error with outcome unknown | – | again if numbered; else fails |
+ * | any other error | fails | fails |
+ * | no response before the deadline | fails | fails as unknown |
  *
- * Writes are numbered if the cluster has sessions. No write is executed twice, and a failed write that may have been
- * executed has the outcome `unknown`.
+ * Writes are numbered if the cluster has sessions. No write is executed twice, and a failed write
+ * that may have been executed has the outcome `unknown`. A server lets a cursor's step wait before
+ * it responds with `RATE_LIMITED`.
  */
 export type RetryDecision = "again" | "fail";
 
-/** The most attempts of a request that meets retryable errors. They take about a second and a half. */
+/** The most attempts after retryable errors. They take about a second and a half in total. */
 export const ATTEMPTS_MAX = 7;
 
-/** Whatever the outcome, the next copy would be refused, too. */
+/** Errors that a retry would get too, whatever their outcome. */
 const FINAL_CODES: ReadonlySet<string> = new Set(["FORBIDDEN", "WRITE_OVERTAKEN"]);
 
-/** The state of a request that decides about a retry. */
+/** The fields of a `PendingRequest` that decide about a retry. They are described there. */
 export interface RetryState {
   readonly kind: RequestKind;
-  /** Times it was sent and answered with an error. */
   readonly attempts: number;
-  /** Whether it is a numbered write, whose repetitions the cluster recognizes. */
   readonly isNumbered: boolean;
-  /** Whether a copy of it was sent and not answered. */
   readonly isInDoubt: boolean;
 }
 
-/** What to do with a request whose connection was lost. */
+/** Decides about a request that was sent on a connection which is now lost or abandoned. */
 export function decideAfterLoss({ kind, isNumbered }: RetryState): RetryDecision {
   if (kind.isBound) return "fail";
   return kind.isWrite && !isNumbered ? "fail" : "again";
 }
 
-/** What to do with a request that was answered with an error. */
+/** Decides about a request whose response is an error other than `RATE_LIMITED`. */
 export function decideAfterError(request: RetryState, error: KvsError): RetryDecision {
   const { kind, attempts, isNumbered, isInDoubt } = request;
   if (kind.isBound) return "fail";
-  // The error concerns only this copy. An earlier one may have been executed, so retry until the deadline.
+  // This copy timed out, but an earlier one may have been executed, so retry until the deadline.
   if (isInDoubt && error.code === "DEADLINE_EXCEEDED") return "again";
   if (error.code === "SESSION_EXPIRED") {
     return error.outcome === "none" && isNumbered ? "again" : "fail"; // in another session
   }
   if (FINAL_CODES.has(error.code)) return "fail";
   const isSafe = error.outcome === "none" ? error.retryable : isNumbered;
-  // During an election every node answers NOT_LEADER. The deadline bounds these retries, and the pool paces them.
-  // A write in doubt is also retried until its deadline.
+  // During an election every node responds NOT_LEADER. The deadline bounds these retries, and
+  // connection-pool.ts delays them. A write in doubt is also retried until its deadline.
   const hasAttemptsLeft = isInDoubt || attempts < attemptsMax(error);
   return isSafe && hasAttemptsLeft ? "again" : "fail";
 }
 
 /**
- * What to do with a request that was answered with `RATE_LIMITED`. One whose turn comes too late fails at once, unless
- * an earlier copy may have been executed: that error would say that nothing happened.
- *
- * @param leftMs The time until its deadline.
+ * Decides about a request after `RATE_LIMITED`. It fails at once if the server's delay would pass
+ * its deadline, `leftMs` from now. A write in doubt does not: the error would deny its effect.
  */
 export function decideAfterRateLimit(
   request: RetryState,
@@ -92,10 +89,10 @@ const SEARCH_QUICK_MAX = 8;
 const SEARCH_BACKOFF_MAX_MS = 250;
 
 /**
- * How long to wait before the next node of a cluster is asked.
+ * The delay before the client connects to the next node of a cluster.
  *
- * @param attempt 1 for the first after a request was answered.
- * @param isTold Whether the previous node named the leader.
+ * @param attempt 1 for the first attempt since a request succeeded.
+ * @param isRedirect Whether the previous node named the leader.
  */
 export function nextNodeDelayMs(attempt: number, isRedirect: boolean, random: Random): number {
   if (isRedirect && attempt <= REDIRECTS_AT_ONCE_MAX) return 0;
@@ -108,10 +105,8 @@ export function nextNodeDelayMs(attempt: number, isRedirect: boolean, random: Ra
 const BACKOFF = { firstMs: 20, maxMs: 1000 };
 
 /**
- * The pause before a retry. It doubles with each attempt, and half of it is random, so that clients do not all retry at
- * once.
- *
- * @param attempt 1 for the first repetition.
+ * The delay before retry number `attempt`, counted from 1. It doubles with each attempt, and half
+ * of it is random, so that clients do not all retry at once.
  */
 export function backoffMs(attempt: number, random: Random): number {
   const fullMs = backoffDelayMs(BACKOFF, attempt);

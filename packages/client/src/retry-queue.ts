@@ -1,16 +1,17 @@
 /**
- * Resends requests, and keeps the order of numbered writes while they move to another connection or session.
+ * Puts retries back into their lanes (request-frames.ts), from where dispatcher.ts sends them. It
+ * keeps the order of numbered writes while they move to another connection or session.
  *
- * Suppose that a leader loses its majority while writes 1 to 200 of one key are under way. It has proposed write 1, and
- * refuses 2 to 200 at once. If the client sent these to the new leader as they came back, write 1 would follow last, and
- * its value would stay. So:
+ * Suppose that a leader loses its majority while writes 1 to 200 of one key are in flight. It has
+ * proposed write 1, and refuses 2 to 200 at once. If the client sent these to the new leader as
+ * they came back, write 1 would follow last, and its value would stay. So:
  *
- * 1. The leader's lane is held from the first such refusal, or from a change of its connection, until every write that
- *    was under way then is answered or given back.
- * 2. The requests that came back then leave together with those that were called meanwhile, in the order of the calls.
- * 3. A write that is still unanswered after `HOLD_MS` on a connection that was left is given back, as one in doubt.
+ * 1. The leader's lane is held from the first such refusal, or from a change of its connection,
+ *    until every write that was in flight then has a response or has been taken back for a retry.
+ * 2. The retries are then sent together with the requests that were made meanwhile, in call order.
+ * 3. After `HOLD_MS`, a write without a response on a retired connection is retried as in doubt.
  *
- * A client with several connections has no order to keep, and waits for no answers.
+ * A client with several connections has no order to keep, and waits for no responses.
  */
 import { type Clock, type Timer } from "@kvs/env";
 import { type Channel } from "./channel.ts";
@@ -18,7 +19,10 @@ import { type PendingRequest, byCallOrder } from "./pending-request.ts";
 import { type PendingRequests } from "./pending-requests.ts";
 import { type RequestFrames, needsSending } from "./request-frames.ts";
 
-/** The longest wait for answers, beyond what the distance explains. A write may wait far longer for a lock, and a former leader may never answer. */
+/**
+ * The longest that the lane waits for responses, plus the node's `distanceMs`. A write may wait far
+ * longer for a lock, and a former leader may never respond.
+ */
 const HOLD_MS = 300;
 
 export interface RetryQueueDependencies {
@@ -29,32 +33,32 @@ export interface RetryQueueDependencies {
   /** Whether the client has one connection to the leader. */
   readonly isOrdered: boolean;
   readonly flushSoon: (lane: RequestFrames) => void;
-  /** Gives the unanswered writes of a channel back to `sendInOrder`, unless the client still sends on that channel. */
+  /** Passes a channel's writes in flight to `sendInOrder`, unless the pool still uses it. */
   readonly abandon: (channel: Channel) => void;
 }
 
 export class RetryQueue {
   readonly #deps: RetryQueueDependencies;
-  /** The requests of the leader's lane that have come back, in any order. */
+  /** The retries that wait for `release` to put them into the leader's lane, in any order. */
   #retries: PendingRequest[] = [];
-  /** The writes whose answers the lane waits for, and the timer that ends this wait. */
+  /** The writes whose responses the lane waits for, and the timer that ends this wait. */
   #awaited: PendingRequest[] = [];
   #holdTimer: Timer | undefined;
-  /** Numbered writes that pause by themselves, with their timers. */
+  /** The numbered writes that wait in `sendLater`, with their timers. */
   readonly #delayed = new Map<PendingRequest, Timer>();
-  /** Set while the lane pauses before it asks the same node again. */
+  /** Set while the whole lane pauses before a retry. */
   #pauseTimer: Timer | undefined;
 
   constructor(deps: RetryQueueDependencies) {
     this.#deps = deps;
   }
 
-  /** Whether `release` has anything to do. */
+  /** Whether the leader's lane must not send until `release` returns true. */
   get isHolding(): boolean {
     return this.#retries.length > 0 || this.#holdTimer !== undefined;
   }
 
-  /** Queues a request in its lane again after a delay. Others may overtake it, as far as its node lets them. */
+  /** Appends a request to its lane after a delay. Later requests may be sent before it. */
   sendLater(request: PendingRequest, delayMs: number): void {
     request.channel = undefined;
     const timer = this.#deps.clock.schedule(delayMs, () => {
@@ -64,10 +68,10 @@ export class RetryQueue {
     if (request.isNumbered) this.#delayed.set(request, timer);
   }
 
-  /** Queues requests again, ahead of all that were called after them. @param pauseMs The least time until they leave. */
+  /** Queues retries ahead of all later calls. @param pauseMs The shortest delay before sending. */
   sendInOrder(requests: readonly PendingRequest[], pauseMs = 0): void {
     const { clock, lane, flushSoon } = this.#deps;
-    // Only the node that has refused a write keeps the later ones of its key behind it.
+    // Delayed writes join in: only the node that refused a write keeps later ones behind it.
     for (const [request, timer] of this.#delayed) {
       timer.cancel();
       this.#retries.push(request);
@@ -90,7 +94,7 @@ export class RetryQueue {
     if (this.#retries.length > 0) flushSoon(lane);
   }
 
-  /** Holds the lane until the writes that are under way are answered or given back. */
+  /** Holds the lane until the writes in flight have responses, or `HOLD_MS` has passed. */
   awaitWrites(): void {
     const { clock, pending, isOrdered } = this.#deps;
     if (!isOrdered || this.#holdTimer !== undefined) return;
@@ -100,7 +104,7 @@ export class RetryQueue {
     this.#holdTimer = clock.schedule(holdMs, () => this.#abandonChannels());
   }
 
-  /** Puts what has come back into the lane, if the wait is over. @returns Whether the lane may send. */
+  /** Moves the retries into the lane if the wait is over. @returns Whether the lane may send. */
   release(): boolean {
     const awaited = this.#awaited;
     while (awaited.length > 0 && !isWriteInFlight(awaited.at(-1)!)) awaited.pop();
@@ -134,7 +138,7 @@ export class RetryQueue {
   }
 }
 
-/** Whether a request is a numbered write outside a transaction, and waits for an answer. */
+/** Whether a request is a numbered write outside a transaction that awaits its response. */
 export function isWriteInFlight({ isNumbered, isSettled, channel, kind }: PendingRequest): boolean {
   return isNumbered && !isSettled && channel !== undefined && !kind.isBound;
 }

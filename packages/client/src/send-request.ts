@@ -10,7 +10,10 @@ import {
 import { RemoteBatches } from "./remote-batches.ts";
 import { type RequestPath } from "./request-path.ts";
 
-/** Sends a request about data, as its format says. */
+/**
+ * Encodes a request into a path, and submits it. The path is usually the dispatcher, whose `begin`
+ * and `submit` come next. A request that opens a cursor is sent later, by remote-batches.ts.
+ */
 export function sendRequest<R extends DataRequest>(
   path: RequestPath,
   request: R,
@@ -31,7 +34,7 @@ export function sendRequest<R extends DataRequest>(
   return path.submit<unknown>(kind, answer.read) as Promise<AnswerTo<R>>;
 }
 
-/** Adds ids for documents without one, if the client generates ids. A resent insert then has the same ids. */
+/** Generates the missing document ids, if the client does so. A retry then has the same ids. */
 function withIds(request: InsertRequest, source: UuidSource | undefined): InsertRequest {
   if (source === undefined) return request;
   const ids = request.documents.map((document) =>

@@ -6,7 +6,7 @@ import { type HostAddress, describeHost, parseAddress } from "./connection-url.t
 const NODES_MAX = 100;
 /** The most nodes to ask. Any 4 of 7 nodes include a member of every majority. */
 export const ASKED_MAX = 4;
-/** Redirects that a client ignores while it prefers its URL, beyond one for each host: a round of a balancer before five nodes. */
+/** Redirects ignored, beyond one per host of the URL: a balancer's round over five nodes. */
 const IGNORED_REDIRECTS = 4;
 
 /** A node that holds data, and where it is. */
@@ -17,26 +17,28 @@ export interface ReadNode {
 }
 
 /**
- * The nodes that a client knows: the hosts of its URL, the reported members, and the presumed leader.
+ * The nodes that a client knows: its seeds (the hosts of its URL), the reported members, and the
+ * presumed leader.
  *
- * A single server reports its listening address, which clients may be unable to reach, so its report is ignored. A node
- * that reports itself as leader keeps the address at which the client reached it.
+ * A single server reports its listening address, which clients may be unable to reach, so its
+ * report is ignored. A node that reports itself as leader keeps the address that reached it.
  *
- * A URL may name the hosts of a primary and of its standby. Their terms and log indexes cannot be compared, and their
- * cluster ids may be equal. So the client follows the primary whose timeline began last, and ignores what a standby
- * reports, unless the URL names nothing else.
+ * A URL may name the hosts of two sites, a primary and its standby. Their terms and log indexes
+ * cannot be compared, and their cluster ids may be equal. So the client follows the primary whose
+ * timeline began last, and ignores what a standby reports, unless the URL names nothing else.
  *
- * A web page often reaches a cluster only through a load balancer, or under public names. An attempt at a private address
- * may hang, or make the browser ask its user. So such a client prefers the hosts of its URL: it ignores other addresses, and
- * connects again until it meets the leader. After several redirects in a row it tries the leader's own address, and if that
- * answers, it uses all reported addresses from then on.
+ * A web page often reaches a cluster only through a load balancer, or under public names. An
+ * attempt at a private address may hang, or make the browser ask its user. So such a client prefers
+ * its seeds: it ignores other addresses, and reconnects until it reaches the leader. After several
+ * redirects in a row it tries the leader's own address, and if that works, it uses all reported
+ * addresses from then on.
  */
 export class Topology extends ManyFields {
   readonly #seeds: readonly HostAddress[];
   /** Whether the client keeps to the hosts of its URL, and learns of no leader or member. */
   readonly #isDirect: boolean;
   #prefersSeeds: boolean;
-  /** Redirects to other addresses than the URL's, since the client has last met a leader or tried such an address. */
+  /** Redirects ignored since the client last reached a leader or followed such a redirect. */
   #ignoredRedirects = 0;
   #members: readonly HostAddress[] = [];
   /** The cluster and applied index of the node that reported the members. A removed node reports an outdated list. */
@@ -44,14 +46,14 @@ export class Topology extends ManyFields {
   #addresses: readonly HostAddress[];
   #leader: HostAddress | undefined;
   #term = 0;
-  /** The leader of that term. */
+  /** The leader of `#term`, the highest reported term. Unlike `#leader`, no redirect sets it. */
   #termLeader: HostAddress | undefined;
   #turn = 0;
   #readNodes: readonly ReadNode[] = [];
-  /** When the timeline of the current primary began, and the addresses that are known to be of that primary. */
+  /** When the current primary's timeline began, and the addresses known to belong to it. */
   #timelineStart: number | undefined;
   readonly #siteHosts = new Set<string>();
-  /** Whether the URL names only the nodes of one standby. That ends for good when one of them answers as a primary. */
+  /** Whether all seeds belong to one standby. False for good once a node responds as primary. */
   isOnStandby = false;
   /** The cluster of the last node that the client has met, standalone servers and standbys aside. */
   #clusterId: number | undefined;
@@ -84,7 +86,7 @@ export class Topology extends ManyFields {
     return this.#readNodes;
   }
 
-  /** The hosts of the URL that may be of another site. There is none unless the cluster has timelines. */
+  /** The seeds that may belong to another site. There are none unless the cluster has timelines. */
   get otherSeeds(): readonly HostAddress[] {
     if (this.#timelineStart === undefined) return [];
     return this.#addresses
@@ -97,8 +99,8 @@ export class Topology extends ManyFields {
   }
 
   /**
-   * Whether this node is a stranger, or a promotion has replaced its cluster. An earlier timeline at an address of the
-   * current primary means something else: its data were restored to an earlier moment.
+   * Whether this node is a foreign server, or a promotion has replaced its cluster. An earlier
+   * timeline at an address of the current primary does not count: that primary was restored.
    */
   isReplaced(node: SiteState, via: HostAddress): boolean {
     const { timelineStart = Infinity } = node;
@@ -106,18 +108,18 @@ export class Topology extends ManyFields {
     return timelineStart < (this.#timelineStart ?? 0) && !this.#siteHosts.has(describeHost(via));
   }
 
-  /** Whether this node is a standalone server, although the hosts are known to be of another cluster. */
+  /** Whether this node is standalone, although the hosts are known to belong to another cluster. */
   isForeignServer({ isStandalone, clusterId }: SiteState): boolean {
     if (isStandalone !== true || this.#addresses.length === 1) return false;
     return (this.#clusterId ?? clusterId) !== clusterId;
   }
 
-  /** Whether only the other hosts can tell if this node is a stranger. */
+  /** Whether only the other hosts can tell if this node is a foreign server (outvote.ts). */
   needsVote({ isStandalone }: SiteState): boolean {
     return isStandalone === true && this.#addresses.length > 1 && this.#clusterId === undefined;
   }
 
-  /** Remembers the cluster of a node, unless the node may have been founded by mistake. */
+  /** Remembers a node's cluster id, unless it is standalone, like a member that lost its disk. */
   noteCluster({ isStandalone, clusterId = 0 }: SiteState): void {
     if (isStandalone !== true && clusterId !== 0) this.#clusterId = clusterId;
   }
@@ -127,7 +129,7 @@ export class Topology extends ManyFields {
     return node.isStandby === true ? this.isOnStandby : !this.isReplaced(node, via);
   }
 
-  /** Takes note of what a usable node says about its site. @returns Whether its timeline replaces a known one. */
+  /** Records a usable node's site. @returns Whether its timeline replaces a known one. */
   noteSite(node: SiteState, via: HostAddress): boolean {
     const { isStandby, timelineStart } = node;
     if (this.#isAvoided(via)) this.#prefersSeeds = false;
@@ -243,7 +245,7 @@ export class Topology extends ManyFields {
     return this.#prefersSeeds && !this.#seeds.some((seed) => isSame(seed, address));
   }
 
-  /** A term has one leader at most: only a later one has another. */
+  /** Accepts the leader of a later term, or of the same if none is known. True if it changed. */
   #acceptLeader(leader: HostAddress, term: number): boolean {
     if (term < this.#term) return false;
     const before = this.#leader;

@@ -1,17 +1,18 @@
 /**
- * The requests of a transaction that were sent behind its BEGIN_AHEAD, before the answer to that.
+ * The requests of a transaction that were sent behind its BEGIN_AHEAD, before its response.
  *
- *   sent ──(begun)────────────────────────────────▶ the callers get the answers
+ *   sent ──(begun)────────────────────────────────▶ the callers get the responses
  *     └──(refused or lost)──▶ failed ──(BEGIN)───▶ the requests are sent again, in order
  *                                └──(fails too)──▶ the callers get that error
  *
- * 1. No caller sees an answer before the begin is confirmed. So a new leader or a stale connection costs no attempt.
+ * 1. No caller sees a response before the begin is confirmed. So a new leader or a stale connection
+ *    does not cost the transaction an attempt.
  * 2. Nothing is sent again while the first copy may be committed.
  */
 import { assert, isKvsError } from "@kvs/env/internal";
 
 interface EarlyRequest {
-  /** Absent for a request that was made after the failure. */
+  /** The first copy's response. Absent if the request was made after the begin had failed. */
   readonly response: Promise<unknown> | undefined;
   readonly sendAgain: () => Promise<unknown>;
   readonly resolve: (response: unknown) => void;
@@ -22,15 +23,15 @@ export interface BeginSteps {
   /** Rolls back what the first begin may have left. */
   readonly abandon: () => void;
   readonly beginAgain: () => Promise<void>;
-  /** Called before any caller gets its answer. */
+  /** Called before any caller gets its response. `failure` is `undefined` after a success. */
   readonly settle: (failure: unknown) => void;
 }
 
 export class UnconfirmedBegin {
   hasFailed = false;
-  /** Whether a caller may await an answer. Only the commit awaits the writes of `atCommit`. */
+  /** Whether a caller may await a response. Only the commit awaits the writes of `atCommit`. */
   hasCallers = false;
-  /** Never rejects. */
+  /** Resolves when the begin has succeeded or finally failed. It never rejects. */
   readonly settled: Promise<void>;
   readonly #requests: EarlyRequest[] = [];
   #mayBeCommitted: Promise<boolean> | undefined;
@@ -39,7 +40,7 @@ export class UnconfirmedBegin {
     this.settled = this.#confirm(steps);
   }
 
-  /** The answer that the caller of a request gets. */
+  /** Returns the promise for a request's caller, which settles only after the begin has. */
   add<T>(response: Promise<T> | undefined, sendAgain: () => Promise<T>): Promise<T> {
     assert(this.hasFailed === (response === undefined), "nothing is sent behind a failed begin");
     response?.catch(() => undefined); // it is dropped if the begin fails

@@ -12,7 +12,7 @@ export type WebClientOptions = Omit<ClientOptions, "tls" | "compression">;
 /** A database on a server or a cluster, without the administration calls. */
 export interface WebDatabase extends Database, LoginCalls {}
 
-/** As `connectWith`, for an environment whose connections are WebSockets of a browser, or like them. */
+/** Like `connectWith`, for an environment that connects with a platform's WebSocket. */
 export async function connectWeb(
   environment: Environment,
   url: string,
@@ -30,8 +30,8 @@ export async function connectWeb(
 }
 
 /**
- * The administration would add 4 KB to every page. Its methods exist, since a bundler gives this class to programs that
- * were compiled against `ConnectedDatabase`.
+ * A database without the administration calls, which would add 4 KB to every page. The methods
+ * exist and throw, since a bundler may give this class to code typed as `ConnectedDatabase`.
  */
 class DataOnlyDatabase extends ClientDatabase {
   override users(): never {

@@ -2,33 +2,33 @@ import { type Environment, assert, isKvsError } from "@kvs/env/internal";
 import { type FrameWriter, type NumberedWrite } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 
-/** A write whose answer may be asked for. */
+/** A numbered write. Until it settles, the cluster must remember its result. */
 export interface TrackedWrite {
   sequence: number;
   readonly isSettled: boolean;
 }
 
 export interface WriteSessionDependencies {
-  /** Asks over this channel for a session. Returns its id. */
+  /** Sends OPEN_SESSION on this channel, and resolves with the session's id. */
   readonly requestSession: (channel: Channel) => Promise<number>;
   /** Called when the session has opened, or when it is time to try again. */
   readonly onOpened: () => void;
 }
 
-/** Writes that may be left in the list after they settled. */
+/** Settled writes are cut from the front of the list once there are this many. */
 const SETTLED_MAX = 1024;
 /**
- * Writes from the oldest unanswered one on, after which the client changes sessions. A server refuses at four times as
- * many, and counts up to twice as many as there are.
+ * The client switches sessions once it is this many writes ahead of its oldest unsettled one. A
+ * server's limit is four times as high, but it may count up to twice as many writes as there are.
  */
 const WINDOW_MAX = 32_768;
 /** The pause after a failure to open a session. */
 const RETRY_MS = 20;
 
-/** A session that takes no new writes. It has those with the numbers [from, to). */
+/** A session that takes no new writes. It owns the write numbers in [from, to). */
 interface ParkedSession {
   id: number;
-  /** Then it needs a successor of its own: the floor of the session in use is above its numbers. */
+  /** If so, its writes need a new session: they are below the floor of the current one. */
   isExpired: boolean;
   readonly from: number;
   readonly to: number;
@@ -36,12 +36,14 @@ interface ParkedSession {
 }
 
 /**
- * Numbers a client's writes, so that the cluster can tell a retry from a new write. The first write opens the session;
- * if it expires, the client opens another. Numbers only grow.
+ * Numbers a client's writes, so that the cluster can tell a retry from a new write. Numbers only
+ * grow. The first write opens the session, and the client opens another if it expires. A write that
+ * was numbered before that gets the session's id when request-frames.ts dequeues it.
  *
- * The cluster remembers all writes of a session from the oldest unanswered one on, and only so many. One write that
- * waits long for a lock would stop all others. So they go on in another session, and the first rests until its writes
- * are answered. Then it is used again, which lets the cluster forget them.
+ * Each write carries the floor: the number below which all writes of its session have settled. The
+ * cluster remembers a limited number of writes from the floor on, so one write that waits long for
+ * a lock would stop all others. The client therefore parks that session, and continues in another.
+ * Once a parked session's writes have settled, it is reused, which lets the cluster forget them.
  */
 export class WriteSession {
   readonly #environment: Environment;
@@ -50,10 +52,10 @@ export class WriteSession {
   #id = 0;
   #opening: Promise<void> | undefined;
   #lastSequence = 0;
-  /** In the order of their numbers; those before `#head` are settled. */
+  /** The current session's writes, sorted by number. Those before `#head` have settled. */
   #writes: TrackedWrite[] = [];
   #head = 0;
-  /** The lowest number that belongs to the session in use. */
+  /** The lowest number that belongs to the current session. */
   #firstSequence = 1;
   #parked: ParkedSession[] = [];
 
@@ -75,10 +77,7 @@ export class WriteSession {
     return this.#opening;
   }
 
-  /**
-   * Tries to open a session, and resolves when the attempt ends. `onOpened` is called then, or after a pause if it
-   * failed.
-   */
+  /** Tries to open a session, unless an attempt is running. Resolves when the attempt ends. */
   open(channel: Channel): Promise<void> {
     if (this.#opening === undefined) {
       const { promise, resolve } = Promise.withResolvers<void>();
@@ -88,18 +87,18 @@ export class WriteSession {
     return this.#opening;
   }
 
-  /** The session of the write with this number. */
+  /** The id of the session that owns this write number. */
   idOf(sequence: number): number {
     if (sequence >= this.#firstSequence) return this.#id;
     return this.#parked.find(({ from, to }) => from <= sequence && sequence < to)?.id ?? this.#id;
   }
 
-  /** Whether later writes than the one with this number have gone into another session. */
+  /** Whether this write number belongs to a parked session. */
   isParked(sequence: number): boolean {
     return sequence < this.#firstSequence;
   }
 
-  /** Changes to another session if this one has gone far ahead of its oldest unanswered write. Replaces expired ones. */
+  /** Switches sessions after `WINDOW_MAX` writes, and replaces a parked session that expired. */
   rotateIfNeeded(channel: Channel): void {
     if (!this.isOpen || this.#opening !== undefined) return;
     if (this.#parked.some(isExpired)) return void this.open(channel);
@@ -116,7 +115,7 @@ export class WriteSession {
     for (const each of this.#parked) if (each.id === id) each.isExpired = true;
   }
 
-  /** Writes the number of the next write; `code` is that of its kind. Then call `track`. */
+  /** Writes the ONCE fields of the next write, whose request code is `code`. Then call `track`. */
   writeNumber(frame: FrameWriter, code: number): void {
     this.#lastSequence++;
     const sequence = this.#lastSequence;
@@ -153,7 +152,7 @@ export class WriteSession {
     if (id !== 0) onOpened();
   }
 
-  /** Writes that have no session, or one that has expired, move to the new one. */
+  /** Parks the current session if it is open. Otherwise its writes move to the new session. */
   #switchTo(id: number): void {
     if (this.isOpen) {
       const to = this.#lastSequence + 1;
@@ -171,7 +170,7 @@ export class WriteSession {
     this.#id = id;
   }
 
-  /** The number below which all writes have settled. */
+  /** The number of the current session's oldest unsettled write, or else the latest number. */
   #floor(): number {
     const list = this.#writes;
     while (this.#head < list.length && list[this.#head]!.isSettled) this.#head++;
