@@ -129,19 +129,18 @@ export class CommitPipeline {
     this.#turns = TurnBudget.of(deps.clock);
   }
 
-  // The four entries
+  // The plain case: an autocommit write, and a transaction
 
   /** Commits an autocommit write: see `Transactions.write`. */
   write(request: AutocommitRequest, evaluate: Evaluator): Promise<Timestamp | undefined> {
     const { call } = request;
     const queue = call === UNORDERED ? undefined : this.#deps.queue;
-    const isOrdered = queue !== undefined;
     const write = new AutocommitWrite(this.#deps, request);
     write.isCounted = this.inFlight.begin(); // after the constructor, which throws for a bad key
-    const mayHurry = this.#deps.shortcuts["commit-at-once"].isOn;
-    if (mayHurry && (!isOrdered || (call === undefined && queue.isEmpty)))
-      return this.#writeAtOnce(write, evaluate, queue);
-    if (!isOrdered) return this.#finishWrite(write, evaluate, this.#lock(write));
+    const isFirst = queue === undefined || (call === undefined && queue.isEmpty);
+    if (isFirst && this.#deps.shortcuts["commit-at-once"].isOn)
+      return this.#writeAtOnce(write, evaluate, queue); // fast path A
+    if (queue === undefined) return this.#finishWrite(write, evaluate, this.#lock(write));
     write.position = call?.place ?? queue.come();
     return this.#writeInOrder(write, evaluate);
   }
@@ -225,111 +224,6 @@ export class CommitPipeline {
       this.inFlight.end(isCounted);
     }
     return await owner.decided; // takes two steps fewer than returning the promise
-  }
-
-  /**
-   * Prepares a transaction: proposes a row that holds its batch, in place of that batch. The locks stay, and so does
-   * `preparation.pinned`, also after a failure. `PreparedTransactions` takes both over.
-   */
-  prepare(committing: CommittingTransaction, preparation: Preparation): Promise<Timestamp> {
-    const { window, clock } = this.#deps;
-    const { tree, key, coordinator } = preparation;
-    return this.#whenValidated(committing, async (long) => {
-      const keys = committing.writes.writtenKeys();
-      const reads = this.#guardReads(committing, keys);
-      const batch = long?.slice() ?? committing.writes.toBatch(); // kept for long, so without spare bytes
-      const preparedAtMs = Math.max(clock.wallMs(), 0);
-      const row = { state: "prepared", preparedAtMs, coordinator, reads, batch } as const;
-      // Guards and pins keep the validation true, so the rest may take several turns in spite of invariant 2.
-      window.pin(keys.lockKeys, keys.lockKeySet);
-      preparation.pinned = { keys, row };
-      if (long !== undefined) await this.#turns.wait();
-      const put = { type: "put", tree, key, value: encodePreparedRow(row) } as const;
-      if (long === undefined) return this.commitBatch((writer) => writeOne(writer, put));
-      const encoded = await encodeBatchInTurns([put], this.#turns);
-      return this.#propose({ batch: encoded, keys: NO_KEYS });
-    });
-  }
-
-  /** Locks and validates a transaction for its prepare, without a queue position, and calls `next` in the turn of the validation. */
-  async #whenValidated<T>(
-    committing: CommittingTransaction,
-    next: (long: Uint8Array | undefined) => Promise<T>,
-  ): Promise<T> {
-    committing.queries?.dependOnWholeRows();
-    if (committing.locksAtCommit) await this.#lockWrites(committing);
-    return this.#withMemory(committing, async () => {
-      const long = committing.isLong ? await this.#encodeLong(committing) : undefined;
-      if (committing.queries !== undefined) await committing.queries.testInTurns();
-      this.#validate(committing);
-      return next(long);
-    });
-  }
-
-  /** Commits a batch that needs no validation, such as the decision of a prepared transaction. Its caller has the locks. */
-  commitBatch(
-    encode: (writer: ByteWriter) => void,
-    keys: WrittenKeys = NO_KEYS,
-  ): Promise<Timestamp> {
-    return this.#propose({ batch: this.#encodeNow(encode), keys });
-  }
-
-  /** Fast path A. The write has nobody before it, and joins the plain path at the first stage that makes it wait. */
-  #writeAtOnce(
-    write: AutocommitWrite,
-    evaluate: Evaluator,
-    queue: WriteOrder | undefined,
-  ): Promise<Timestamp | undefined> {
-    this.#deps.shortcuts["commit-at-once"].noteTaken();
-    const locking = this.#lock(write);
-    let evaluating: Evaluation | Promise<Evaluation> | undefined;
-    if (locking === undefined && write.lockKeys.length <= TURN_KEYS_MAX) {
-      try {
-        write.admit();
-        evaluating = evaluate();
-        const mutations =
-          evaluating instanceof Promise ? undefined : this.#mutationsOf(write, evaluating);
-        if (mutations?.length === 0) return this.#endWithoutEffect(write);
-        if (mutations !== undefined && !isLong(mutations))
-          return this.#proposeWrite(write, this.#encodeShort(mutations));
-      } catch (error) {
-        return this.#endWithoutEffect(write, error);
-      }
-    }
-    if (queue !== undefined) queue.hasAsked((write.position = queue.come()));
-    return this.#finishWrite(write, evaluate, locking, evaluating);
-  }
-
-  /** Fast path C: see `Transactions.writeBlind`. The write skips all stages before the log, and ends in `endBlind`. */
-  writeBlind(
-    key: Uint8Array,
-    batch: Uint8Array,
-    number: WriteNumber | undefined,
-    span?: Span,
-  ): Promise<Timestamp> | undefined {
-    const { log, changes, locks, isUnobserved, shortcuts } = this.#deps;
-    const shortcut = shortcuts["blind-put"];
-    // The change log reads the value before each write, so the writes of a key must wait for each other.
-    if (log.appliesBeforeSync || changes?.takesCommits === true) return undefined;
-    if (!shortcut.isOn || !log.acceptsBlind(batch, number) || !isUnobserved()) return undefined;
-    if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;
-    shortcut.noteTaken();
-    const listener = new BlindWrite(this, key, this.inFlight.begin());
-    this.blindWrites.add(listener);
-    const keys = NO_KEYS;
-    const commit = { batch, keys, number, dependency: undefined, history: undefined, listener };
-    log.appendBlind(withSpans(commit, span));
-    return listener.answer;
-  }
-
-  /** Whether a blind write may be answered before it is applied. An open transaction could read past it. */
-  get mayAnswerEarly(): boolean {
-    return this.#deps.isUnobserved();
-  }
-
-  /** Gives the blind writes in flight the locks and the entries in the conflict window that they have skipped. */
-  lockBlindWrites(): void {
-    this.blindWrites.lockAll();
   }
 
   // Stage: order
@@ -579,21 +473,6 @@ export class CommitPipeline {
     if (lockKey !== undefined) throw conflict(owner, { lockKey, isOfRead: true });
   }
 
-  /** Keeps others from writing what a transaction that is being prepared has read or locked. Returns these keys. */
-  #guardReads({ owner, reads, queries }: CommittingTransaction, keys: WrittenKeys): Footprint {
-    const { locks } = this.#deps;
-    queries?.addTo(reads!); // filters are not stored, so plain ranges are guarded
-    const read = reads?.footprint(FOOTPRINT_BYTES_MAX) ?? { points: [], ranges: [] };
-    const written = keys.lockKeySet ?? new Set(keys.lockKeys); // these stay locked
-    const points = [...read.points, ...locks.keysOf(owner)].filter((each) => !written.has(each));
-    const footprint = { points: [...new Set(points)], ranges: read.ranges };
-    const guarded = guardedBy(footprint);
-    const other = locks.heldByOthers(owner, guarded);
-    if (other !== undefined) throw conflictError(owner.id, describeLockKey(other));
-    locks.guard(owner, guarded);
-    return footprint;
-  }
-
   // Stage: propose
 
   #proposeWrite(write: AutocommitWrite, batch: Uint8Array): Promise<Timestamp> {
@@ -649,25 +528,6 @@ export class CommitPipeline {
 
   // Stages: apply and sync, or replicate and apply. The log does the work, and its early news starts fast path B.
 
-  /** A local log has applied the batch, and will sync it. Autocommit writes can read it from the store. */
-  #applied(owner: AutocommitWrite | TransactionOwner): void {
-    if (!this.#deps.shortcuts["commit-following"].isOn) return;
-    owner.canBeFollowed = true;
-    this.#deps.locks.passToNextWriters(owner);
-  }
-
-  /**
-   * A replicated log has begun to replicate the batch. The store does not have it yet, so the next writers read it from
-   * `ProposedRows`, which would take too long for a large write. Nobody follows a write that has itself followed a refused
-   * one: the refusal would pass from write to write for as long as anybody waits for the key.
-   */
-  #replicating(write: AutocommitWrite, version: Timestamp): void {
-    if (!write.mayLead || write.written.lockKeys.length > TURN_KEYS_MAX) return;
-    if (write.after?.some(({ refusal }) => refusal !== undefined) === true) return;
-    write.version = version;
-    this.#applied(write);
-  }
-
   // Stage: publish
 
   #publish(entry: WindowEntry, version: Timestamp): void {
@@ -701,17 +561,6 @@ export class CommitPipeline {
     this.#deps.onEnded();
   }
 
-  /** Publishes and unlocks a blind write, or fails it if it has no version. Mostly it has neither entry nor lock. */
-  endBlind(write: BlindWrite, version: Timestamp | undefined, error?: unknown): void {
-    if (version === undefined) {
-      this.lockBlindWrites(); // invariant 5 needs an entry
-      this.#fail(write.locked!.entry, error);
-    } else if (write.locked !== undefined) this.#publish(write.locked.entry, version);
-    this.inFlight.end(write.isCounted);
-    this.blindWrites.remove(write);
-    if (write.locked !== undefined) this.#deps.onEnded();
-  }
-
   /** Ends an autocommit write that has nothing to commit, or has thrown. Its answer waits as invariant 4 says. */
   #endWithoutEffect(write: AutocommitWrite, error?: unknown): Promise<undefined> {
     const durable = this.#untilDurable(write);
@@ -737,6 +586,164 @@ export class CommitPipeline {
         ? (changes?.idle()?.then(() => log.sync()) ?? log.sync())
         : undefined;
     return write.hasFollowed ? Promise.all([write.untilFollowed(), synced]) : synced;
+  }
+
+  // Prepared transactions
+
+  /**
+   * Prepares a transaction: proposes a row that holds its batch, in place of that batch. The locks stay, and so does
+   * `preparation.pinned`, also after a failure. `PreparedTransactions` takes both over.
+   */
+  prepare(committing: CommittingTransaction, preparation: Preparation): Promise<Timestamp> {
+    const { window, clock } = this.#deps;
+    const { tree, key, coordinator } = preparation;
+    return this.#whenValidated(committing, async (long) => {
+      const keys = committing.writes.writtenKeys();
+      const reads = this.#guardReads(committing, keys);
+      const batch = long?.slice() ?? committing.writes.toBatch(); // kept for long, so without spare bytes
+      const preparedAtMs = Math.max(clock.wallMs(), 0);
+      const row = { state: "prepared", preparedAtMs, coordinator, reads, batch } as const;
+      // Guards and pins keep the validation true, so the rest may take several turns in spite of invariant 2.
+      window.pin(keys.lockKeys, keys.lockKeySet);
+      preparation.pinned = { keys, row };
+      if (long !== undefined) await this.#turns.wait();
+      const put = { type: "put", tree, key, value: encodePreparedRow(row) } as const;
+      if (long === undefined) return this.commitBatch((writer) => writeOne(writer, put));
+      const encoded = await encodeBatchInTurns([put], this.#turns);
+      return this.#propose({ batch: encoded, keys: NO_KEYS });
+    });
+  }
+
+  /** Locks and validates a transaction for its prepare, without a queue position, and calls `next` in the turn of the validation. */
+  async #whenValidated<T>(
+    committing: CommittingTransaction,
+    next: (long: Uint8Array | undefined) => Promise<T>,
+  ): Promise<T> {
+    committing.queries?.dependOnWholeRows();
+    if (committing.locksAtCommit) await this.#lockWrites(committing);
+    return this.#withMemory(committing, async () => {
+      const long = committing.isLong ? await this.#encodeLong(committing) : undefined;
+      if (committing.queries !== undefined) await committing.queries.testInTurns();
+      this.#validate(committing);
+      return next(long);
+    });
+  }
+
+  /** Keeps others from writing what a transaction that is being prepared has read or locked. Returns these keys. */
+  #guardReads({ owner, reads, queries }: CommittingTransaction, keys: WrittenKeys): Footprint {
+    const { locks } = this.#deps;
+    queries?.addTo(reads!); // filters are not stored, so plain ranges are guarded
+    const read = reads?.footprint(FOOTPRINT_BYTES_MAX) ?? { points: [], ranges: [] };
+    const written = keys.lockKeySet ?? new Set(keys.lockKeys); // these stay locked
+    const points = [...read.points, ...locks.keysOf(owner)].filter((each) => !written.has(each));
+    const footprint = { points: [...new Set(points)], ranges: read.ranges };
+    const guarded = guardedBy(footprint);
+    const other = locks.heldByOthers(owner, guarded);
+    if (other !== undefined) throw conflictError(owner.id, describeLockKey(other));
+    locks.guard(owner, guarded);
+    return footprint;
+  }
+
+  /** Commits a batch that needs no validation, such as the decision of a prepared transaction. Its caller has the locks. */
+  commitBatch(
+    encode: (writer: ByteWriter) => void,
+    keys: WrittenKeys = NO_KEYS,
+  ): Promise<Timestamp> {
+    return this.#propose({ batch: this.#encodeNow(encode), keys });
+  }
+
+  // Fast path A: at once
+
+  /** Fast path A. The write has nobody before it, and joins the plain path at the first stage that makes it wait. */
+  #writeAtOnce(
+    write: AutocommitWrite,
+    evaluate: Evaluator,
+    queue: WriteOrder | undefined,
+  ): Promise<Timestamp | undefined> {
+    this.#deps.shortcuts["commit-at-once"].noteTaken();
+    const locking = this.#lock(write);
+    let evaluating: Evaluation | Promise<Evaluation> | undefined;
+    if (locking === undefined && write.lockKeys.length <= TURN_KEYS_MAX) {
+      try {
+        write.admit();
+        evaluating = evaluate();
+        const mutations =
+          evaluating instanceof Promise ? undefined : this.#mutationsOf(write, evaluating);
+        if (mutations?.length === 0) return this.#endWithoutEffect(write);
+        if (mutations !== undefined && !isLong(mutations))
+          return this.#proposeWrite(write, this.#encodeShort(mutations));
+      } catch (error) {
+        return this.#endWithoutEffect(write, error);
+      }
+    }
+    if (queue !== undefined) queue.hasAsked((write.position = queue.come()));
+    return this.#finishWrite(write, evaluate, locking, evaluating);
+  }
+
+  // Fast path B: following
+
+  /** A local log has applied the batch, and will sync it. Autocommit writes can read it from the store. */
+  #applied(owner: AutocommitWrite | TransactionOwner): void {
+    if (!this.#deps.shortcuts["commit-following"].isOn) return;
+    owner.canBeFollowed = true;
+    this.#deps.locks.passToNextWriters(owner);
+  }
+
+  /**
+   * A replicated log has begun to replicate the batch. The store does not have it yet, so the next writers read it from
+   * `ProposedRows`, which would take too long for a large write. Nobody follows a write that has itself followed a refused
+   * one: the refusal would pass from write to write for as long as anybody waits for the key.
+   */
+  #replicating(write: AutocommitWrite, version: Timestamp): void {
+    if (!write.mayLead || write.written.lockKeys.length > TURN_KEYS_MAX) return;
+    if (write.after?.some(({ refusal }) => refusal !== undefined) === true) return;
+    write.version = version;
+    this.#applied(write);
+  }
+
+  // Fast path C: blind writes
+
+  /** Fast path C: see `Transactions.writeBlind`. The write skips all stages before the log, and ends in `endBlind`. */
+  writeBlind(
+    key: Uint8Array,
+    batch: Uint8Array,
+    number: WriteNumber | undefined,
+    span?: Span,
+  ): Promise<Timestamp> | undefined {
+    const { log, changes, locks, isUnobserved, shortcuts } = this.#deps;
+    const shortcut = shortcuts["blind-put"];
+    // The change log reads the value before each write, so the writes of a key must wait for each other.
+    if (log.appliesBeforeSync || changes?.takesCommits === true) return undefined;
+    if (!shortcut.isOn || !log.acceptsBlind(batch, number) || !isUnobserved()) return undefined;
+    if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;
+    shortcut.noteTaken();
+    const listener = new BlindWrite(this, key, this.inFlight.begin());
+    this.blindWrites.add(listener);
+    const keys = NO_KEYS;
+    const commit = { batch, keys, number, dependency: undefined, history: undefined, listener };
+    log.appendBlind(withSpans(commit, span));
+    return listener.answer;
+  }
+
+  /** Whether a blind write may be answered before it is applied. An open transaction could read past it. */
+  get mayAnswerEarly(): boolean {
+    return this.#deps.isUnobserved();
+  }
+
+  /** Gives the blind writes in flight the locks and the entries in the conflict window that they have skipped. */
+  lockBlindWrites(): void {
+    this.blindWrites.lockAll();
+  }
+
+  /** Publishes and unlocks a blind write, or fails it if it has no version. Mostly it has neither entry nor lock. */
+  endBlind(write: BlindWrite, version: Timestamp | undefined, error?: unknown): void {
+    if (version === undefined) {
+      this.lockBlindWrites(); // invariant 5 needs an entry
+      this.#fail(write.locked!.entry, error);
+    } else if (write.locked !== undefined) this.#publish(write.locked.entry, version);
+    this.inFlight.end(write.isCounted);
+    this.blindWrites.remove(write);
+    if (write.locked !== undefined) this.#deps.onEnded();
   }
 }
 
