@@ -148,7 +148,7 @@ function append(writer: ByteWriter, mutation: Mutation): void {
   requireMutation(mutation);
   const value = mutation.type === "put" ? mutation.value : undefined;
   checkSizes(mutation.key.length, value?.length ?? 0);
-  writeMutation(writer, mutation.tree ?? MAIN_TREE, mutation.key, value);
+  writeMutation(writer, treeOf(mutation), mutation.key, value);
   if (writer.position > BATCH_BYTES_MAX) throw batchTooLarge();
 }
 
@@ -402,7 +402,7 @@ function isAscending(mutations: readonly Mutation[]): boolean {
   for (let at = 1; at < mutations.length; at++) {
     const before = mutations[at - 1]!;
     const mutation = mutations[at]!;
-    if ((before.tree ?? MAIN_TREE) !== (mutation.tree ?? MAIN_TREE)) return false;
+    if (treeOf(before) !== treeOf(mutation)) return false;
     if (compareBytes(before.key, mutation.key) >= 0) return false;
   }
   return true;
@@ -441,7 +441,7 @@ class LastMutations {
   addBefore(mutations: readonly Mutation[], from: number, to: number): void {
     for (let at = to - 1; at >= from; at--) {
       const mutation = mutations[at]!;
-      const name = nameOf(mutation.tree ?? MAIN_TREE, mutation.key);
+      const name = nameOf(treeOf(mutation), mutation.key);
       if (this.#seen.has(name)) continue;
       this.#seen.add(name);
       this.#kept.push(mutation);

@@ -70,7 +70,7 @@ export class LogSync {
     this.#isDue = true;
     this.#deps.environment.clock.defer(() => {
       this.#isDue = false;
-      wal.sync().catch((error: unknown) => this.#noteFailure(error));
+      this.#sync();
       wal.turnOver(this.#mayBlock());
       this.#wasAlone = this.#waitingMost <= 1;
       this.#waitingMost = 0;
@@ -101,8 +101,12 @@ export class LogSync {
     if (this.#isStopped || this.#laterTimer !== undefined) return;
     this.#laterTimer = this.#deps.environment.clock.schedule(REPLICATED_DELAY_MS, () => {
       this.#laterTimer = undefined;
-      this.#deps.wal.sync().catch((error: unknown) => this.#noteFailure(error));
+      this.#sync();
     });
+  }
+
+  #sync(): void {
+    this.#deps.wal.sync().catch((error: unknown) => this.#noteFailure(error));
   }
 
   #noteFailure(error: unknown): void {
@@ -125,16 +129,8 @@ export class LogSync {
     this.#timer = environment.clock.schedule(PAUSE_MS, () => {
       this.#timer = undefined;
       this.#tries++;
-      void this.#retry();
+      this.#sync();
     });
     if (this.#tries >= PATIENCE_TRIES) this.#timer.keepProcess?.(false); // nobody waits any more
-  }
-
-  async #retry(): Promise<void> {
-    try {
-      await this.#deps.wal.sync();
-    } catch (error) {
-      this.#noteFailure(error);
-    }
   }
 }

@@ -70,7 +70,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   readonly ops: ByteWriter = new ByteWriter({ initialBytes: 8192 });
   readonly runPagesMax: number;
   /** Its fields may be set between two mini-transactions. */
-  readonly owner: MiniOwner = noOwner();
+  readonly owner: MiniOwner = new MiniOwner();
   /** What undo needs of a bulk insert: the `rows` of engine-record.ts. Write it before `begin`. */
   readonly bulkKeys: ByteWriter = new ByteWriter();
   /** LSN of the latest checkpoint that has begun. */
@@ -406,39 +406,23 @@ const UNDO_NUMBERS: Readonly<Record<UndoKind, number>> = {
 };
 
 /** On whose behalf pages change: what a record says besides its ops. */
-export interface MiniOwner {
+class MiniOwner {
   /** The batch, or 0 for upkeep that belongs to none. */
-  timestamp: Timestamp;
+  timestamp: Timestamp = 0;
   /** In a compensation, where undo goes on. */
-  previousStart: number;
+  previousStart: number = NO_START;
   /** Whether this one record is the whole batch, so that it needs no undo and no COMMIT. */
-  isWhole: boolean;
-  isCompensation: boolean;
+  isWhole = false;
+  isCompensation = false;
   /** Whether rows that follow each other go into one record: then `closeRows` ends it. */
-  joinsRows: boolean;
+  joinsRows = false;
   /** Whether each row is a batch of its own, so that every record commits. */
-  isRun: boolean;
+  isRun = false;
   /** The row under way: what undo removes. */
-  tree: number;
-  key: Uint8Array;
-  keyFrom: number;
-  keyTo: number;
-}
-
-/** What belongs to no batch. */
-function noOwner(): MiniOwner {
-  return {
-    timestamp: 0,
-    previousStart: NO_START,
-    isWhole: false,
-    isCompensation: false,
-    joinsRows: false,
-    isRun: false,
-    tree: 0,
-    key: NO_KEY,
-    keyFrom: 0,
-    keyTo: 0,
-  };
+  tree = 0;
+  key: Uint8Array = NO_KEY;
+  keyFrom = 0;
+  keyTo = 0;
 }
 
 const NO_KEY: Uint8Array = new Uint8Array(0);

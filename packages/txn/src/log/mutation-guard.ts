@@ -62,8 +62,7 @@ export class MutationGuard {
 
   /** @throws {KvsError} `TXN_POISONED`, with the first cause. */
   requireSound(): void {
-    if (!this.#isPoisoned) return;
-    throw this.error();
+    if (this.#isPoisoned) throw this.error();
   }
 
   /** The error that every write gets from now on. */

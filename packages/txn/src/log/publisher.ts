@@ -26,12 +26,6 @@ const STEP_BYTES: number = 64 << 10;
 
 const NOBODY: Settler = { resolve: () => undefined, reject: () => undefined };
 
-/** How batches are published. */
-interface PublisherOptions {
-  /** Batches are durable elsewhere before they come: they are visible once applied. */
-  readonly isReplicated?: boolean;
-}
-
 /**
  * Makes committed batches visible, in order, when their commit records are durable.
  *
@@ -45,7 +39,7 @@ export class Publisher {
   readonly #timestamps: Timestamp[] = [];
   readonly #lsns: number[] = [];
   readonly #settlers: Settler[] = [];
-  readonly #options: PublisherOptions;
+  readonly #isReplicated: boolean;
   #head = 0;
   /** Each is called when `publishedTs` has grown. */
   readonly listeners: Set<() => void> = new Set();
@@ -56,10 +50,10 @@ export class Publisher {
   /** Of a replicated store: up to here batches share an entry. */
   #stepEnd = 0;
 
-  constructor(publishedTs: Timestamp, options: PublisherOptions = {}) {
+  constructor(publishedTs: Timestamp, { isReplicated = false } = {}) {
     this.#publishedTs = publishedTs;
     this.#durableTs = publishedTs;
-    this.#options = options;
+    this.#isReplicated = isReplicated;
   }
 
   get publishedTs(): Timestamp {
@@ -87,7 +81,7 @@ export class Publisher {
    * @returns Its timestamp, once it is published: at once in a replicated store.
    */
   add(timestamp: Timestamp, lsn: number, batch?: Uint8Array): Published {
-    if (this.#options.isReplicated === true) {
+    if (this.#isReplicated) {
       this.#noteStep(timestamp, lsn);
       if (timestamp > this.#publishedTs) this.show(timestamp, batch);
       this.#publish(timestamp);
@@ -115,7 +109,7 @@ export class Publisher {
     if (head === this.#head) return;
     this.#durableTs = this.#timestamps[head - 1]!;
     const isHeard = this.batchListeners.size + this.#batches.size > 0;
-    if (isHeard && this.#options.isReplicated !== true) this.#tellBatches(head);
+    if (isHeard && !this.#isReplicated) this.#tellBatches(head);
     // All become visible before any is answered.
     if (this.#durableTs > this.#publishedTs) this.#publish(this.#durableTs);
     for (let at = this.#head; at < head; at++) this.#settlers[at]!.resolve(this.#timestamps[at]!);

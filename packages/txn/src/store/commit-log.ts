@@ -278,7 +278,12 @@ export function simpleCommitLog(
   store: { readonly publishedTs: Timestamp },
   write: (commit: Commit) => Promise<{ readonly version: Timestamp }>,
 ): ReplicatedCommitLog {
-  const append = (commit: Commit): void => reportOutcome(write(commit), commit.listener);
+  const append = (commit: Commit): void => {
+    write(commit).then(
+      ({ version }) => commit.listener.onPublished(version),
+      (error: unknown) => commit.listener.onFailed(error),
+    );
+  };
   return {
     appliesBeforeSync: false,
     waitsForSpace: false,
@@ -289,15 +294,4 @@ export function simpleCommitLog(
     requireNew: () => undefined,
     nowMs: () => Math.max(clock.wallMs(), timestampToMs(store.publishedTs)),
   };
-}
-
-/** Tells a listener how a promise of its commit settles. */
-function reportOutcome(
-  decided: Promise<{ readonly version: Timestamp }>,
-  listener: CommitListener,
-): void {
-  decided.then(
-    ({ version }) => listener.onPublished(version),
-    (error: unknown) => listener.onFailed(error),
-  );
 }
