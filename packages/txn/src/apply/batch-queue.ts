@@ -129,6 +129,7 @@ export class BatchQueue {
    */
   async reserveSpace(demand: Demand): Promise<void> {
     const { guard, space, logSync } = this.#deps;
+    assert(this.#isBusy, "only the holder of the queue reserves space");
     guard.requireSound();
     try {
       if (logSync.stall !== undefined) throw logSync.stall;
@@ -273,7 +274,8 @@ export class BatchQueue {
   }
 
   #publish(timestamp: Timestamp, listener: ApplyListener | undefined): Published {
-    const { publisher, wal } = this.#deps;
+    const { publisher, wal, guard } = this.#deps;
+    assert(!guard.isMutating, "a batch is in the log before it is published");
     const isPublished = publisher.add(timestamp, wal.endLsn, this.#batch);
     this.#batch = undefined;
     this.#deps.logSync.request();

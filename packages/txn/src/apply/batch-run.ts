@@ -3,6 +3,7 @@ import { type Shortcut, assert, isKvsError } from "@kvs/env/internal";
 import { PageMiss, type Pager } from "@kvs/pager/internal";
 import { BatchReader, MUTATION_DELETE } from "../base/batch-format.ts";
 import { type Forest } from "../trees/forest.ts";
+import { NO_START } from "../log/engine-record.ts";
 import { type MiniTransaction } from "../log/mini-transaction.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
 import { type Publisher } from "../log/publisher.ts";
@@ -95,6 +96,7 @@ export class BatchRun {
       } finally {
         mini.closeRows();
       }
+      assert(mini.lastBatchStart === NO_START, "a run leaves no record to undo");
     });
   };
 
@@ -103,6 +105,7 @@ export class BatchRun {
     const { batch, timestamp } = this.#batches[this.#next]!;
     const row = this.#reader.reset(batch);
     row.next();
+    assert(row.remaining === 0, "each batch of a run has one row");
     if (isLongValue(row.keyTo - row.keyFrom, row.valueTo - row.valueFrom)) {
       this.#end = this.#next;
       return;

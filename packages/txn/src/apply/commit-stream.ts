@@ -16,7 +16,7 @@
  *    stream has a gap anyway, so recording ends until a reader starts it again.
  */
 import { BASELINE_FORMAT, ByteReader, ByteSlabs, ByteWriter } from "@kvs/codec/internal";
-import { type Environment, TurnBudget, isKvsError } from "@kvs/env";
+import { type Environment, TurnBudget, assert, isKvsError } from "@kvs/env/internal";
 import { type Wal, type WalRecord, type WalRetention } from "@kvs/wal";
 import { type StampedBatch } from "./batch-run.ts";
 import type { Checkpointer } from "../recovery/checkpoint.ts";
@@ -172,6 +172,7 @@ export class CommitStream {
     if (this.#isStarted) this.#limitHold(); // which may end the recording
     if (!this.#isStarted) return;
     const { wal, publisher } = this.#deps;
+    assert(timestamp > publisher.appliedTs, "a batch is recorded before it commits");
     const record = this.#record;
     record.reset();
     record.u64(timestamp);

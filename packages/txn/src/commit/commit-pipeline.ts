@@ -50,6 +50,7 @@ import {
   type Shortcuts,
   type Span,
   TurnBudget,
+  assert,
   isKvsError,
   yieldTurn,
 } from "@kvs/env/internal";
@@ -122,6 +123,8 @@ export class CommitPipeline {
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
   /** Up to this timestamp a crash may take back what is applied, though no writer waits for it any more. */
   #doubtfulTs: Timestamp = 0;
+  /** The age of the transaction that was validated last, or 0 if a batch was proposed since. */
+  #validatedAge = 0;
 
   constructor(deps: CommitPipelineDependencies) {
     this.#deps = deps;
@@ -217,6 +220,7 @@ export class CommitPipeline {
       // A short batch is encoded within this turn, and so only if it has no conflict.
       const batch = long ?? this.#encodeNow((writer) => writes.encode(writer));
       const history: Commit["history"] = () => writes.pastWrites();
+      assert(this.#validatedAge === owner.age, "nothing comes between validation and proposal");
       owner.decided = this.#propose({ batch, keys: writes.writtenKeys(), number, owner, history });
       hotKeys.release(owner);
     } finally {
@@ -462,6 +466,7 @@ export class CommitPipeline {
     const { owner, reads, queries, catalogs } = committing;
     // A call that overlapped with the commit may have failed, and then the locks are gone.
     if (owner.isDecided) throw owner.abortReason ?? endedError(owner.id, "has ended");
+    this.#validatedAge = owner.age;
     const timestamp = owner.readTimestamp;
     const outdated = outdatedCatalog(catalogs, timestamp);
     if (outdated !== undefined) throw conflict(owner, { lockKey: outdated });
@@ -486,6 +491,8 @@ export class CommitPipeline {
 
   /** Makes the commit, whose listener leads to the remaining stages. Resolves when the last of them is over. */
   #propose({ batch, keys, number, owner, history }: Proposal): Promise<Timestamp> {
+    assert(owner?.isDecided !== true, "a write is proposed before it releases its locks");
+    this.#validatedAge = 0;
     this.lockBlindWrites(); // invariant 3: they are in the log already
     const entry = this.#deps.window.note(keys.lockKeys, keys.lockKeySet, batch);
     const write = owner instanceof AutocommitWrite ? owner : undefined;
@@ -554,6 +561,7 @@ export class CommitPipeline {
   // Stage: unlock
 
   #unlock(write: AutocommitWrite): void {
+    assert(!write.isDecided, "a write releases its locks once");
     if (write.hasFollowed) this.#deps.shortcuts["commit-following"].noteTaken();
     write.end();
     this.#deps.rewriteMemory?.release(write);
@@ -737,9 +745,11 @@ export class CommitPipeline {
 
   /** Publishes and unlocks a blind write, or fails it if it has no version. Mostly it has neither entry nor lock. */
   endBlind(write: BlindWrite, version: Timestamp | undefined, error?: unknown): void {
+    assert(!write.isEnded, "a commit is published or fails exactly once");
     if (version === undefined) {
-      this.lockBlindWrites(); // invariant 5 needs an entry
-      this.#fail(write.locked!.entry, error);
+      this.lockBlindWrites();
+      assert(write.locked !== undefined, "a failed write has an entry in the conflict window");
+      this.#fail(write.locked.entry, error);
     } else if (write.locked !== undefined) this.#publish(write.locked.entry, version);
     this.inFlight.end(write.isCounted);
     this.blindWrites.remove(write);

@@ -168,13 +168,16 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
 
   /** Gives back what an attempt picked that did not come to `begin`. Call it before each attempt. */
   startAttempt(): void {
-    const isBetween = this.#rows.count > 0 && !this.#rows.isInside;
-    assert(isBetween || !this.#guard.isMutating, "an attempt begins before anything changes");
+    assert(this.#isGathering, "an attempt begins before anything changes");
     if (this.#picked.length > 0) {
       for (const extent of this.#picked) this.#pager.space.release(extent);
       this.#picked.length = 0;
     }
     this.#newFrames = 0;
+  }
+
+  get #isGathering(): boolean {
+    return !this.#guard.isMutating || (this.#rows.count > 0 && !this.#rows.isInside);
   }
 
   need(id: PageId, view: PageView): Frame {
@@ -211,6 +214,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   }
 
   #pick(extent: Extent<PageId>): void {
+    assert(this.#isGathering, "pages are allocated before anything changes");
     this.#picked.push(extent);
     if (this.#pager.space.needsBitmapPage(extent)) this.#newFrames++;
     else this.#pager.fetch(bitmapPageOf(extent.first), this.#view);
@@ -247,6 +251,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   }
 
   apply(frame: Frame): void {
+    assert(this.#guard.isMutating, "pages are changed in a mutation");
     const view = this.#view;
     this.#pager.point(frame, view);
     this.#pageOps.apply(view, this.ops.buffer, this.#opStart);
@@ -323,6 +328,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   }
 
   #noteStart(start: number): void {
+    assert(start > this.#lastStart, "the records of a batch form a chain that leads backwards");
     if (this.#firstStart === NO_START) this.#firstStart = start;
     this.#lastStart = start;
   }

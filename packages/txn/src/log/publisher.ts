@@ -1,4 +1,4 @@
-import { FreshMap, type KvsError } from "@kvs/env/internal";
+import { FreshMap, type KvsError, assert } from "@kvs/env/internal";
 import { type Timestamp } from "../base/timestamp.ts";
 import { inDoubtUntil } from "../base/txn-error.ts";
 
@@ -87,6 +87,7 @@ export class Publisher {
       this.#publish(timestamp);
       return timestamp;
     }
+    assert(timestamp > this.appliedTs, "batches are applied in the order of their timestamps");
     if (this.batchListeners.size > 0 && batch !== undefined) this.#batches.set(timestamp, batch);
     return new Promise((resolve, reject) => {
       this.#timestamps.push(timestamp);
@@ -135,6 +136,7 @@ export class Publisher {
   }
 
   #publish(timestamp: Timestamp): void {
+    assert(timestamp >= this.#publishedTs, "the published timestamp never goes back");
     this.#publishedTs = timestamp;
     if (this.listeners.size > 0) for (const listener of this.listeners) listener();
   }
