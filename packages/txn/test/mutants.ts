@@ -62,8 +62,8 @@ export const mutants = [
     id: "txn.ack-before-durable",
     breaks: "a batch is answered once it is applied, durable or not",
     file: "packages/txn/src/log/publisher.ts",
-    find: "this.#settlers.push({ resolve, reject });",
-    replace: "this.#settlers.push({ resolve, reject });\n      this.advance(lsn);",
+    find: "this.#waiters.push({ resolve, reject });",
+    replace: "this.#waiters.push({ resolve, reject });\n      this.advance(lsn);",
     tests: { "packages/txn/test/reliability.slow.test.ts": "writes that a power cut reorders" },
     seeds: { storage: 1 },
   },
@@ -71,8 +71,8 @@ export const mutants = [
     id: "txn.publish-early",
     breaks: "readers see a batch that is not durable",
     file: "packages/txn/src/log/publisher.ts",
-    find: "this.#settlers.push({ resolve, reject });",
-    replace: "this.#settlers.push({ resolve, reject });\n      this.#publishedTs = timestamp;",
+    find: "this.#waiters.push({ resolve, reject });",
+    replace: "this.#waiters.push({ resolve, reject });\n      this.#publishedTs = timestamp;",
     tests: {
       "packages/txn/test/reliability.slow.test.ts": "writes that a power cut reorders",
       "tools/simulator/test/storage-directed.slow.test.ts":

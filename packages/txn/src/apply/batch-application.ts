@@ -80,7 +80,7 @@ export class BatchApplication extends ManyFields {
   #lastFrame = -1;
   #sameLeafRows = 0;
   /** No bulk insert is tried while more rows remain; and the length of the next such pause. */
-  #bulkRemaining = 0;
+  #bulkResumesAt = 0;
   #bulkPauseRows = 0;
   #isUnderWay = false;
   #timestamp: Timestamp = 0;
@@ -101,7 +101,7 @@ export class BatchApplication extends ManyFields {
     const { mini } = this.#deps;
     this.#batch.reset(batch);
     this.#sameLeafRows = 0;
-    this.#bulkRemaining = this.#batch.remaining;
+    this.#bulkResumesAt = this.#batch.remaining;
     this.#bulkPauseRows = BULK_PAUSE_ROWS;
     this.#isUnderWay = true;
     this.#timestamp = timestamp;
@@ -190,16 +190,16 @@ export class BatchApplication extends ManyFields {
   /** Inserts the next rows in one mini-transaction, if enough of them belong to one leaf. Returns how many. */
   #insertBulk(): number {
     const batch = this.#batch;
-    if (batch.remaining < BULK_ROWS_MIN || batch.remaining > this.#bulkRemaining) return 0;
+    if (batch.remaining < BULK_ROWS_MIN || batch.remaining > this.#bulkResumesAt) return 0;
     const { mini, horizon, shortcuts } = this.#deps;
     if (!shortcuts["bulk-insert"].isOn) return 0;
     const { bulk } = this.#tree!.writer;
     // The pause also follows a page miss. A bulk insert needs more pages at once than the pager keeps for the next attempt,
     // so in a small cache it could miss for ever.
-    this.#bulkRemaining = batch.remaining - this.#bulkPauseRows;
+    this.#bulkResumesAt = batch.remaining - this.#bulkPauseRows;
     this.#bulkPauseRows = Math.min(2 * this.#bulkPauseRows, SLICE_ROWS);
     mini.startAttempt();
-    const count = bulk.plan(this.#puts.behind(batch), this.#timestamp, horizon());
+    const count = bulk.plan(this.#puts.startAfter(batch), this.#timestamp, horizon());
     if (count === 0) {
       this.#sameLeafRows = 0;
       return 0;
@@ -209,7 +209,7 @@ export class BatchApplication extends ManyFields {
     bulk.write();
     shortcuts["bulk-insert"].noteTaken();
     batch.resetTo(row);
-    this.#bulkRemaining = batch.remaining;
+    this.#bulkResumesAt = batch.remaining;
     this.#bulkPauseRows = BULK_PAUSE_ROWS;
     return count;
   }
@@ -346,7 +346,7 @@ class ShortPuts implements SortedRows {
     return this.reader.valueTo;
   }
 
-  behind(batch: BatchReader): this {
+  startAfter(batch: BatchReader): this {
     this.#tree = batch.tree;
     this.reader.resetTo(batch);
     return this;

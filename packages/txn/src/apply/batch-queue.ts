@@ -50,7 +50,7 @@ export interface BatchQueueDependencies {
 export class BatchQueue {
   readonly #deps: BatchQueueDependencies;
   readonly #waiting: (() => void)[] = [];
-  readonly #counter = new BatchReader();
+  readonly #reader = new BatchReader();
   readonly #budget: TurnBudget;
   #isBusy = false;
   #waitingBytes = 0;
@@ -77,8 +77,8 @@ export class BatchQueue {
    *   pages (outcome none).
    */
   submit(batch: Uint8Array, timestamp?: Timestamp, listener?: ApplyListener): Published {
-    const rows = this.#counter.reset(batch).remaining;
-    this.#counter.release();
+    const rows = this.#reader.reset(batch).remaining;
+    this.#reader.release();
     const mustWait = this.#isBusy || this.#mustWait(batch.length, rows);
     return mustWait
       ? this.#submitLater(batch, timestamp, listener)
@@ -102,7 +102,7 @@ export class BatchQueue {
 
   /** What a batch asks for. */
   demandOf(batch: Uint8Array): Demand {
-    return demandOf(batch, this.#counter);
+    return demandOf(batch, this.#reader);
   }
 
   /** Runs `body` while no batch is being applied. */
@@ -150,12 +150,12 @@ export class BatchQueue {
 
   readonly #run = (): ApplicationState => this.#deps.application.run();
 
-  /** @param hasTurn Whether it has waited for its turn, and so passes that on. */
+  /** @param holdsQueue Whether it has waited for its turn, and so passes that on. */
   #submitNow(
     batch: Uint8Array,
     given: Timestamp | undefined,
     listener: ApplyListener | undefined,
-    hasTurn: boolean,
+    holdsQueue: boolean,
   ): Published {
     const { application, pager } = this.#deps;
     const timestamp = this.#timestamp(given);
@@ -164,7 +164,7 @@ export class BatchQueue {
     try {
       if (pager.attemptNow(this.#run) === "done") {
         const isPublished = this.#publish(timestamp, listener);
-        if (!hasTurn) return isPublished;
+        if (!holdsQueue) return isPublished;
         this.#release();
         // One more promise, as `#finish` has: or it would be answered before earlier batches of its group.
         return Promise.resolve(isPublished).then((published) => published);
@@ -176,7 +176,7 @@ export class BatchQueue {
       }
     }
     this.#isBusy = true;
-    return this.#finish(timestamp, demandOf(batch, this.#counter), listener);
+    return this.#finish(timestamp, demandOf(batch, this.#reader), listener);
   }
 
   async #submitLater(
@@ -185,13 +185,13 @@ export class BatchQueue {
     listener?: ApplyListener,
   ): Promise<Timestamp> {
     const { application, clock, delayMs, prefetch } = this.#deps;
-    const demand = demandOf(batch, this.#counter);
+    const demand = demandOf(batch, this.#reader);
     if (this.#isBusy) {
       const held = batch.length + WAITING_BATCH_BYTES;
-      if (this.#waitingBytes + held > WAITING_BYTES_MAX) throw overloaded();
+      if (this.#waitingBytes + held > WAITING_BYTES_MAX) throw overloadedError();
       this.#waitingBytes += held;
       prefetch.note(batch);
-      await this.#nextTurn();
+      await this.#untilReleased();
       prefetch.forget(batch);
       this.#waitingBytes -= held;
       if (!this.#mustWait(batch.length, demand.rows))
@@ -256,7 +256,7 @@ export class BatchQueue {
         return { isPublished: this.#publish(timestamp, listener) };
       });
       if (applied !== undefined) return applied;
-      logSync.requestSlices();
+      logSync.requestBetweenSlices();
       await yieldTurn(clock);
       await space.reserveSlice(demand);
     }
@@ -298,11 +298,11 @@ export class BatchQueue {
   }
 
   async #acquire(): Promise<void> {
-    if (this.#isBusy) await this.#nextTurn();
+    if (this.#isBusy) await this.#untilReleased();
     this.#isBusy = true;
   }
 
-  #nextTurn(): Promise<void> {
+  #untilReleased(): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
     });
@@ -316,7 +316,7 @@ export class BatchQueue {
   }
 }
 
-export function overloaded(): Error {
+export function overloadedError(): Error {
   const message = "too many batches are waiting to be written; retry later";
   return txnError("TXN_OVERLOADED", message, { retryable: true });
 }
@@ -355,7 +355,7 @@ export class LeafPrefetch {
   readonly #reader = new BatchReader();
   readonly #probe = new Probe();
   /** Ways that were gone, for the next ones: each is kilobytes large. At most `PREFETCHES_MAX`. */
-  readonly #spare: Descent[] = [];
+  readonly #spareDescents: Descent[] = [];
   /** Batches for which no way was free yet, in the order of their turns. */
   readonly #waiting: Uint8Array[] = [];
   #running = 0;
@@ -369,7 +369,7 @@ export class LeafPrefetch {
     const { frameCount } = this.#deps.pager;
     if (frameCount < FRAMES_MIN || this.#waiting.length >= frameCount * WAITING_SHARE) return;
     this.#waiting.push(batch);
-    this.#goOn();
+    this.#fetchWaiting();
   }
 
   /** The batch has its turn. */
@@ -377,7 +377,7 @@ export class LeafPrefetch {
     if (this.#waiting[0] === batch) this.#waiting.shift();
   }
 
-  #goOn(): void {
+  #fetchWaiting(): void {
     while (this.#running < PREFETCHES_MAX && this.#waiting.length > 0) {
       this.#fetchRows(this.#waiting.shift()!);
     }
@@ -396,17 +396,17 @@ export class LeafPrefetch {
     const { pager, forest } = this.#deps;
     if (!forest.has(tree)) return;
     const { state } = forest.tree(tree);
-    const spare = this.#spare.pop();
+    const spare = this.#spareDescents.pop();
     const descent = spare?.tree === state ? spare : new Descent(state, pager);
     descent.restart();
     descent.probe.copyFrom(this.#probe);
     const loading = this.#load(descent);
-    if (loading === undefined) return void this.#spare.push(descent);
+    if (loading === undefined) return void this.#spareDescents.push(descent);
     this.#running++;
     const end = (): void => {
       this.#running--;
-      this.#spare.push(descent);
-      this.#goOn();
+      this.#spareDescents.push(descent);
+      this.#fetchWaiting();
     };
     loading.then(end, end); // of a failure the batch itself will be told
   }

@@ -125,7 +125,7 @@ export class BatchRun {
       this.#end = this.#next + 1; // rule 3
     }
     // At once, or the versions of a key that comes again and again would all be kept, and split its leaf.
-    publisher.show(timestamp, batch);
+    publisher.makeVisible(timestamp, batch);
     this.#next++;
   }
 }

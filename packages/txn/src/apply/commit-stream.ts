@@ -29,7 +29,7 @@ const HEAD_BYTES = 16;
 /** A longer batch is lent to the log, which copies it over several turns. */
 const COPIED_BYTES_MAX: number = 256 << 10;
 /** The free space is asked for whenever the held log has grown by this much, or by an eighth. */
-const LOOK_BYTES_MIN: number = 256 << 10;
+const CHECK_BYTES_MIN: number = 256 << 10;
 /** Each read of the log costs a turn of the event loop, in which the writers can add a MiB or two. */
 const READ_BYTES = { min: 64 << 10, max: 4 << 20 } as const;
 /** Errors of a log that no longer has the records, or not in a form that can be trusted. */
@@ -83,14 +83,14 @@ export class CommitStream {
   readonly #deps: CommitStreamDependencies;
   readonly #record = new ByteWriter();
   #isStarted: boolean;
-  #forgetting: Promise<void> | undefined;
+  #removingSettings: Promise<void> | undefined;
   /** `undefined` while no record waits for its release. */
   #hold: WalRetention | undefined;
   #newestTs: Timestamp;
   /** Where the latest read began and ended. */
   #marks: readonly Mark[] = [];
   /** The length of the held log at which the free space is looked at next. */
-  #lookBytes: number = LOOK_BYTES_MIN;
+  #nextCheckBytes: number = CHECK_BYTES_MIN;
 
   constructor(deps: CommitStreamDependencies) {
     this.holdBytes = deps.holdBytes;
@@ -111,14 +111,14 @@ export class CommitStream {
     const { environment, path, checkpointer, requireOpen } = this.#deps;
     requireOpen();
     await checkpointer.raiseFormat(BASELINE_FORMAT);
-    await this.#forgetting;
+    await this.#removingSettings;
     await rememberStream(environment, path, this.holdBytes);
     this.#isStarted = true;
   }
 
   /** Resolves once the stream changes no file. Only the store calls this. */
   async idle(): Promise<void> {
-    await this.#forgetting;
+    await this.#removingSettings;
   }
 
   /**
@@ -162,9 +162,9 @@ export class CommitStream {
   /** Allows the next checkpoint to drop the commits up to this timestamp. */
   release(timestamp: Timestamp): void {
     if (this.#hold === undefined) return;
-    if (timestamp >= this.#newestTs) this.#letGo();
+    if (timestamp >= this.#newestTs) this.#releaseHold();
     else this.#hold.position = this.#positionAfter(timestamp, this.#hold);
-    this.#lookBytes = LOOK_BYTES_MIN;
+    this.#nextCheckBytes = CHECK_BYTES_MIN;
   }
 
   /** Logs a batch that is about to be applied. Only the store calls this. */
@@ -189,10 +189,10 @@ export class CommitStream {
   /** Rule 4. Checkpoints call it too, because compactions and key rotations fill the log without commits. */
   #limitHold(): void {
     const heldBytes = this.#heldBytes;
-    if (heldBytes > this.holdBytes && this.#keepsOldLog) this.#giveUp("limit");
-    else if (heldBytes > this.#lookBytes) {
-      this.#lookBytes = heldBytes + Math.max(LOOK_BYTES_MIN, heldBytes / 8);
-      void this.#lookAtSpace();
+    if (heldBytes > this.holdBytes && this.#keepsOldLog) this.#dropCommits("limit");
+    else if (heldBytes > this.#nextCheckBytes) {
+      this.#nextCheckBytes = heldBytes + Math.max(CHECK_BYTES_MIN, heldBytes / 8);
+      void this.#checkFreeSpace();
     }
   }
 
@@ -203,7 +203,7 @@ export class CommitStream {
    */
   noteFullDisk(): boolean {
     if (!this.#keepsOldLog) return false;
-    this.#giveUp("full disk");
+    this.#dropCommits("full disk");
     return true;
   }
 
@@ -219,17 +219,18 @@ export class CommitStream {
     );
   }
 
-  async #lookAtSpace(): Promise<void> {
+  async #checkFreeSpace(): Promise<void> {
     const { environment, path } = this.#deps;
     try {
       const { freeBytes } = await environment.disk.space(path);
-      if (this.#heldBytes > freeBytes / 2 && this.#keepsOldLog) this.#giveUp("little free space");
+      if (this.#heldBytes > freeBytes / 2 && this.#keepsOldLog)
+        this.#dropCommits("little free space");
     } catch (error) {
       if (!isKvsError(error)) throw error; // otherwise the limit in bytes still holds
     }
   }
 
-  #giveUp(reason: string): void {
+  #dropCommits(reason: string): void {
     const fields = { reason, heldBytes: this.#heldBytes };
     this.#deps.environment.trace.event(
       "warn",
@@ -237,17 +238,17 @@ export class CommitStream {
       "dropping commits that have not yet been read from the commit stream",
       fields,
     );
-    this.#letGo();
+    this.#releaseHold();
     const { environment, path, hasReader } = this.#deps;
     if (hasReader) return;
     this.#isStarted = false;
-    this.#forgetting = forgetStream(environment, path);
+    this.#removingSettings = forgetStream(environment, path);
   }
 
-  #letGo(): void {
+  #releaseHold(): void {
     this.#hold?.release();
     this.#hold = undefined;
-    this.#lookBytes = LOOK_BYTES_MIN;
+    this.#nextCheckBytes = CHECK_BYTES_MIN;
   }
 
   #positionAfter(timestamp: Timestamp, hold: WalRetention): number {

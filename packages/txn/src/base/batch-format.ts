@@ -42,9 +42,9 @@ const MUTATION_HEAD_BYTES = 8;
  * @throws {KvsError} `TXN_KEY_TOO_LARGE`, `TXN_VALUE_TOO_LARGE`, `TXN_BATCH_TOO_LARGE`.
  */
 export function encodeBatch(writer: ByteWriter, mutations: readonly Mutation[]): void {
-  const chosen = effective(mutations);
+  const chosen = lastOfEachKey(mutations);
   writer.reset();
-  writer.reserve(weightOf(chosen));
+  writer.reserve(estimateBytes(chosen));
   writer.varint(chosen.length);
   for (const mutation of chosen) append(writer, mutation);
 }
@@ -78,8 +78,12 @@ export async function encodeBatchInTurns(
   turns: TurnBudget,
 ): Promise<Uint8Array> {
   const isQuick = mutations.length <= SORTED_MAX || isAscending(mutations);
-  const chosen = isQuick ? effective(mutations) : await lastInTurns(mutations, turns);
-  return encodeDistinctInTurns(chosen, { count: chosen.length, bytes: weightOf(chosen) }, turns);
+  const chosen = isQuick ? lastOfEachKey(mutations) : await lastOfEachKeyInTurns(mutations, turns);
+  return encodeDistinctInTurns(
+    chosen,
+    { count: chosen.length, bytes: estimateBytes(chosen) },
+    turns,
+  );
 }
 
 /**
@@ -153,7 +157,7 @@ function append(writer: ByteWriter, mutation: Mutation): void {
 }
 
 /** About what mutations take as a batch, and no more than a batch may. */
-function weightOf(mutations: readonly Mutation[]): number {
+function estimateBytes(mutations: readonly Mutation[]): number {
   let bytes = 0;
   for (const mutation of mutations) {
     bytes += mutation.key.length + MUTATION_HEAD_BYTES;
@@ -334,7 +338,7 @@ export function checkBatch(bytes: Uint8Array, isTree: (tree: number) => boolean)
     }
     const isKnown = reader.type === MUTATION_PUT || reader.type === MUTATION_DELETE;
     if (!isKnown) throw damagedBatch(`unknown mutation type ${reader.type}`);
-    isInOrder &&= reader.tree === tree ? isBehind(reader, keyFrom, keyTo) : reader.tree > tree;
+    isInOrder &&= reader.tree === tree ? isKeyAfter(reader, keyFrom, keyTo) : reader.tree > tree;
     ({ tree, keyFrom, keyTo } = reader);
   }
   if (reader.position !== bytes.length)
@@ -343,7 +347,7 @@ export function checkBatch(bytes: Uint8Array, isTree: (tree: number) => boolean)
 }
 
 /** Whether the reader's key comes after the one in [from, to) of its batch. */
-function isBehind({ bytes, keyFrom, keyTo }: BatchReader, from: number, to: number): boolean {
+function isKeyAfter({ bytes, keyFrom, keyTo }: BatchReader, from: number, to: number): boolean {
   const common = Math.min(to - from, keyTo - keyFrom);
   for (let at = 0; at < common; at++) {
     const difference = bytes[keyFrom + at]! - bytes[from + at]!;
@@ -356,7 +360,7 @@ function isBehind({ bytes, keyFrom, keyTo }: BatchReader, from: number, to: numb
 function requireDistinct(reader: BatchReader): void {
   const seen = new Set<string>();
   while (reader.next()) {
-    const name = nameOf(reader.tree, reader.bytes.subarray(reader.keyFrom, reader.keyTo));
+    const name = keyAsString(reader.tree, reader.bytes.subarray(reader.keyFrom, reader.keyTo));
     if (seen.has(name)) throw damagedBatch("two mutations have the same key");
     seen.add(name);
   }
@@ -412,7 +416,7 @@ function isAscending(mutations: readonly Mutation[]): boolean {
  * The mutations without those that a later one of the same key makes void. A few of them come in order:
  * neighbours in the tree are then changed one after the other, which is as fast as sorting is slow.
  */
-function effective(mutations: readonly Mutation[]): readonly Mutation[] {
+function lastOfEachKey(mutations: readonly Mutation[]): readonly Mutation[] {
   if (isAscending(mutations)) return mutations;
   if (mutations.length <= SORTED_MAX) return sortMutations(mutations);
   const last = new LastMutations();
@@ -420,7 +424,7 @@ function effective(mutations: readonly Mutation[]): readonly Mutation[] {
   return last.inOrder();
 }
 
-async function lastInTurns(
+async function lastOfEachKeyInTurns(
   mutations: readonly Mutation[],
   turns: TurnBudget,
 ): Promise<readonly Mutation[]> {
@@ -441,7 +445,7 @@ class LastMutations {
   addBefore(mutations: readonly Mutation[], from: number, to: number): void {
     for (let at = to - 1; at >= from; at--) {
       const mutation = mutations[at]!;
-      const name = nameOf(treeOf(mutation), mutation.key);
+      const name = keyAsString(treeOf(mutation), mutation.key);
       if (this.#seen.has(name)) continue;
       this.#seen.add(name);
       this.#kept.push(mutation);
@@ -454,7 +458,7 @@ class LastMutations {
 }
 
 /** A key of a tree as a string, for a Set. In one call: byte by byte it takes five times as long. */
-function nameOf(tree: number, key: Uint8Array): string {
+function keyAsString(tree: number, key: Uint8Array): string {
   return `${tree}/${String.fromCharCode.apply(undefined, key as unknown as number[])}`;
 }
 
@@ -583,11 +587,11 @@ function treeOf({ tree = MAIN_TREE }: Mutation): number {
 }
 
 /** Shorter batches are cheap to copy into memory of their own. */
-const KEPT_BATCH_BYTES_MIN = 4 << 10;
+const POOLED_BYTES_MIN = 4 << 10;
 /** Longer ones are rare, and what is kept for them would be much. */
-const KEPT_BATCH_BYTES_MAX: number = 128 << 10;
+const POOLED_BYTES_MAX: number = 128 << 10;
 /** What is kept in all: the batches of 64 callers with values of 16 KiB. */
-const KEPT_MEMORY_BYTES_MAX: number = 2 << 20;
+const POOL_BYTES_MAX: number = 2 << 20;
 
 /**
  * Memory of batches with long values, used again and again: getting fresh memory for each, and having it
@@ -597,7 +601,7 @@ export class BatchMemory {
   readonly #copies: ByteSlabs;
   /** Buffers that nobody uses, by the logarithm of their length. */
   readonly #free: Map<number, Uint8Array[]> = new Map();
-  #keptBytes = 0;
+  #freeBytes = 0;
 
   /** @param copies Makes the copies of all other batches. */
   constructor(copies: ByteSlabs) {
@@ -607,7 +611,7 @@ export class BatchMemory {
   /** Mutations as a batch. `writer` is scratch space. @throws {KvsError} as `encodeBatch`. */
   encode(writer: ByteWriter, mutations: readonly Mutation[]): Uint8Array {
     const only = mutations.length === 1 ? mutations[0] : undefined;
-    if (only?.type !== "put" || !isKept(only.value.length)) {
+    if (only?.type !== "put" || !isPooled(only.value.length)) {
       encodeBatch(writer, mutations);
       return this.copy(writer.buffer, writer.position);
     }
@@ -624,39 +628,39 @@ export class BatchMemory {
 
   /** A copy of the first `length` bytes of `source`. */
   copy(source: Uint8Array, length: number): Uint8Array {
-    if (!isKept(length)) return this.#copies.copy(source, 0, length);
+    if (!isPooled(length)) return this.#copies.copy(source, 0, length);
     const copy = this.#take(length);
     copy.set(source.subarray(0, length));
     return copy;
   }
 
   #take(length: number): Uint8Array {
-    if (!isKept(length)) return new Uint8Array(length);
-    const bits = bitsOf(length);
+    if (!isPooled(length)) return new Uint8Array(length);
+    const bits = sizeClassOf(length);
     const found = this.#free.get(bits)?.pop();
-    if (found !== undefined) this.#keptBytes -= found.length;
+    if (found !== undefined) this.#freeBytes -= found.length;
     return (found ?? new Uint8Array(2 ** bits)).subarray(0, length);
   }
 
   /** Takes back a copy that nobody reads any more. */
   giveBack(copy: Uint8Array): void {
-    if (!isKept(copy.length)) return;
+    if (!isPooled(copy.length)) return;
     const buffer = new Uint8Array(copy.buffer);
-    const bits = bitsOf(copy.length);
+    const bits = sizeClassOf(copy.length);
     assert(buffer.length === 2 ** bits, "only what was given out is taken back");
-    if (this.#keptBytes + buffer.length > KEPT_MEMORY_BYTES_MAX) return;
-    this.#keptBytes += buffer.length;
+    if (this.#freeBytes + buffer.length > POOL_BYTES_MAX) return;
+    this.#freeBytes += buffer.length;
     const buffers = this.#free.get(bits);
     if (buffers === undefined) this.#free.set(bits, [buffer]);
     else buffers.push(buffer);
   }
 }
 
-function isKept(length: number): boolean {
-  return length >= KEPT_BATCH_BYTES_MIN && length <= KEPT_BATCH_BYTES_MAX;
+function isPooled(length: number): boolean {
+  return length >= POOLED_BYTES_MIN && length <= POOLED_BYTES_MAX;
 }
 
 /** The logarithm of the buffer that holds so many bytes. */
-function bitsOf(length: number): number {
+function sizeClassOf(length: number): number {
   return 32 - Math.clz32(length - 1);
 }

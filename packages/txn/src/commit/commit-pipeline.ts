@@ -122,7 +122,7 @@ export class CommitPipeline {
   readonly #turns: TurnBudget;
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
   /** Up to this timestamp a crash may take back what is applied, though no writer waits for it any more. */
-  #doubtfulTs: Timestamp = 0;
+  #inDoubtTs: Timestamp = 0;
   /** The age of the transaction that was validated last, or 0 if a batch was proposed since. */
   #validatedAge = 0;
 
@@ -344,7 +344,7 @@ export class CommitPipeline {
     const result = evaluating instanceof Promise ? await evaluating : evaluating;
     const mutations =
       this.#mutationsOf(write, result) ??
-      (await this.#withSecondary(write, result as DependentWrite));
+      (await this.#addSecondary(write, result as DependentWrite));
     const catalog = "catalog" in result ? result.catalog : undefined;
     if (mutations === undefined || catalog?.isCurrent === false) return undefined;
     if (mutations.length === 0) return {};
@@ -372,7 +372,7 @@ export class CommitPipeline {
    *
    * @returns All its mutations; `undefined` if it has to be evaluated again.
    */
-  async #withSecondary(
+  async #addSecondary(
     write: AutocommitWrite,
     { catalog, mutations, secondary }: DependentWrite,
   ): Promise<readonly Mutation[] | undefined> {
@@ -498,9 +498,9 @@ export class CommitPipeline {
     const write = owner instanceof AutocommitWrite ? owner : undefined;
     const outcome = new Promise<Timestamp>((onPublished, onFailed) => {
       const listener: CommitListener = {
-        onApplied: () => owner && this.#applied(owner),
-        onProposed: (version) => write && this.#replicating(write, version),
-        onCommitted: answersLater,
+        onApplied: () => owner && this.#allowFollowing(owner),
+        onProposed: (version) => write && this.#allowFollowingProposed(write, version),
+        onCommitted: neverRespondsEarly,
         onPublished,
         onFailed,
       };
@@ -549,13 +549,13 @@ export class CommitPipeline {
     const { version } = error.details; // if the batch still takes effect, then under this timestamp
     const isKnown = typeof version === "number";
     window.settle(entry, isKnown ? version : source.publishedTs);
-    this.#doubtfulTs = Math.max(this.#doubtfulTs, isKnown ? version : Infinity);
+    this.#inDoubtTs = Math.max(this.#inDoubtTs, isKnown ? version : Infinity);
     for (const observer of this.observers) observer(entry.lockKeys);
   }
 
   /** Whether a batch may be applied whose writer was told that nobody knows whether it is durable. */
   get isInDoubt(): boolean {
-    return this.#deps.source.publishedTs < this.#doubtfulTs;
+    return this.#deps.source.publishedTs < this.#inDoubtTs;
   }
 
   // Stage: unlock
@@ -691,7 +691,7 @@ export class CommitPipeline {
   // Fast path B: following
 
   /** A local log has applied the batch, and will sync it. Autocommit writes can read it from the store. */
-  #applied(owner: AutocommitWrite | TransactionOwner): void {
+  #allowFollowing(owner: AutocommitWrite | TransactionOwner): void {
     if (!this.#deps.shortcuts["commit-following"].isOn) return;
     owner.canBeFollowed = true;
     this.#deps.locks.passToNextWriters(owner);
@@ -702,11 +702,11 @@ export class CommitPipeline {
    * `ProposedRows`, which would take too long for a large write. Nobody follows a write that has itself followed a refused
    * one: the refusal would pass from write to write for as long as anybody waits for the key.
    */
-  #replicating(write: AutocommitWrite, version: Timestamp): void {
+  #allowFollowingProposed(write: AutocommitWrite, version: Timestamp): void {
     if (!write.mayLead || write.written.lockKeys.length > TURN_KEYS_MAX) return;
     if (write.after?.some(({ refusal }) => refusal !== undefined) === true) return;
     write.version = version;
-    this.#applied(write);
+    this.#allowFollowing(write);
   }
 
   // Fast path C: blind writes
@@ -799,6 +799,6 @@ interface Proposal extends Pick<Commit, "batch" | "keys"> {
 }
 
 /** A write that has read anything is answered only when it is published. */
-function answersLater(): boolean {
+function neverRespondsEarly(): boolean {
   return false;
 }

@@ -11,7 +11,7 @@
  */
 import { type Clock, assert, isKvsError, sleep } from "@kvs/env/internal";
 import { BatchReader, MUTATION_DELETE, type Mutation } from "../base/batch-format.ts";
-import { WAITING_BATCH_BYTES, WAITING_BYTES_MAX, overloaded } from "../apply/batch-queue.ts";
+import { WAITING_BATCH_BYTES, WAITING_BYTES_MAX, overloadedError } from "../apply/batch-queue.ts";
 import { type CommitLog, NO_KEYS } from "../store/commit-log.ts";
 import type { CommitPipeline } from "./commit-pipeline.ts";
 import type { Timestamp } from "../base/timestamp.ts";
@@ -62,7 +62,8 @@ export class DirectWrites {
   batch(batch: Uint8Array): Promise<Timestamp> {
     if (this.#loading === undefined) return this.#commit(batch);
     const heldBytes = batch.length + WAITING_BATCH_BYTES;
-    if (this.#bytesBehindLoad + heldBytes > WAITING_BYTES_MAX) return Promise.reject(overloaded());
+    if (this.#bytesBehindLoad + heldBytes > WAITING_BYTES_MAX)
+      return Promise.reject(overloadedError());
     this.#bytesBehindLoad += heldBytes;
     const committed = this.#loading.then(() => {
       this.#bytesBehindLoad -= heldBytes;

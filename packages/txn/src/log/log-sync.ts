@@ -10,9 +10,9 @@ const REPLICATED_BYTES: number = BUFFERED_BYTES_MAX >> 2;
 /** Log of an unfinished batch that is worth a write. For less, the batch would mostly wait for two writes at its end. */
 const SLICES_BYTES_MIN: number = 256 << 10;
 /** Pause before a log that found the disk full is asked to go on. */
-const PAUSE_MS = 100;
+const RETRY_DELAY_MS = 100;
 /** Tries after which those who wait are told that nobody knows: five seconds. */
-const PATIENCE_TRIES = 50;
+const IN_DOUBT_RETRIES = 50;
 
 export interface LogSyncDependencies {
   readonly environment: Environment;
@@ -34,21 +34,21 @@ export interface LogSyncDependencies {
  */
 export class LogSync {
   readonly #deps: LogSyncDependencies;
-  #isDue = false;
+  #isScheduled = false;
   /** Whether never more than one batch waited in the turn before, and how many did in this one. */
-  #wasAlone = false;
-  #waitingMost = 0;
-  #laterTimer: Timer | undefined;
+  #hadSingleWriter = false;
+  #pendingMax = 0;
+  #delayTimer: Timer | undefined;
   #stall: KvsError | undefined;
-  #tries = 0;
-  #timer: Timer | undefined;
+  #retries = 0;
+  #retryTimer: Timer | undefined;
   #isStopped = false;
 
   constructor(deps: LogSyncDependencies) {
     this.#deps = deps;
     deps.wal.onDurable(() => {
       this.#stall = undefined;
-      this.#tries = 0;
+      this.#retries = 0;
     });
   }
 
@@ -64,21 +64,21 @@ export class LogSync {
       this.#requestLater();
       return;
     }
-    this.#waitingMost = Math.max(this.#waitingMost, publisher.pendingCount);
+    this.#pendingMax = Math.max(this.#pendingMax, publisher.pendingCount);
     wal.willSync(this.#mayBlock());
-    if (this.#isDue) return;
-    this.#isDue = true;
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
     this.#deps.environment.clock.defer(() => {
-      this.#isDue = false;
+      this.#isScheduled = false;
       this.#sync();
       wal.turnOver(this.#mayBlock());
-      this.#wasAlone = this.#waitingMost <= 1;
-      this.#waitingMost = 0;
+      this.#hadSingleWriter = this.#pendingMax <= 1;
+      this.#pendingMax = 0;
     });
   }
 
   /** As `request`, between two slices of a batch, for which nobody waits yet. */
-  requestSlices(): void {
+  requestBetweenSlices(): void {
     if (this.#deps.wal.bufferedBytes >= SLICES_BYTES_MIN) this.request();
   }
 
@@ -87,20 +87,20 @@ export class LogSync {
     const { mayBlock, publisher } = this.#deps;
     // While a long batch is still applied nobody waits yet: the disk works beside it.
     const isWaitedFor = publisher.pendingCount === 1;
-    return mayBlock && isWaitedFor && this.#wasAlone && this.#waitingMost <= 1;
+    return mayBlock && isWaitedFor && this.#hadSingleWriter && this.#pendingMax <= 1;
   }
 
   /** Tries no more. */
   stop(): void {
     this.#isStopped = true;
-    this.#timer?.cancel();
-    this.#laterTimer?.cancel();
+    this.#retryTimer?.cancel();
+    this.#delayTimer?.cancel();
   }
 
   #requestLater(): void {
-    if (this.#isStopped || this.#laterTimer !== undefined) return;
-    this.#laterTimer = this.#deps.environment.clock.schedule(REPLICATED_DELAY_MS, () => {
-      this.#laterTimer = undefined;
+    if (this.#isStopped || this.#delayTimer !== undefined) return;
+    this.#delayTimer = this.#deps.environment.clock.schedule(REPLICATED_DELAY_MS, () => {
+      this.#delayTimer = undefined;
       this.#sync();
     });
   }
@@ -111,8 +111,8 @@ export class LogSync {
 
   #noteFailure(error: unknown): void {
     const { guard, environment, publisher } = this.#deps;
-    const mayPass = error instanceof KvsError && error.retryable;
-    if (!mayPass) return guard.poison(error);
+    const isTemporary = error instanceof KvsError && error.retryable;
+    if (!isTemporary) return guard.poison(error);
     if (this.#stall === undefined) {
       environment.hooks.probe("txn.log-stalled");
       const fields = { code: error.code };
@@ -124,13 +124,13 @@ export class LogSync {
       );
     }
     this.#stall = error;
-    if (this.#tries === PATIENCE_TRIES) publisher.reportInDoubt(error);
-    if (this.#isStopped || this.#timer !== undefined) return;
-    this.#timer = environment.clock.schedule(PAUSE_MS, () => {
-      this.#timer = undefined;
-      this.#tries++;
+    if (this.#retries === IN_DOUBT_RETRIES) publisher.reportInDoubt(error);
+    if (this.#isStopped || this.#retryTimer !== undefined) return;
+    this.#retryTimer = environment.clock.schedule(RETRY_DELAY_MS, () => {
+      this.#retryTimer = undefined;
+      this.#retries++;
       this.#sync();
     });
-    if (this.#tries >= PATIENCE_TRIES) this.#timer.keepProcess?.(false); // nobody waits any more
+    if (this.#retries >= IN_DOUBT_RETRIES) this.#retryTimer.keepProcess?.(false); // nobody waits any more
   }
 }

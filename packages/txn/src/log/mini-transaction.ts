@@ -240,7 +240,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     if (joins) this.#rows.add(this.owner);
     else this.#writeHead(undo);
     this.#opStart = this.ops.position;
-    for (const extent of this.#picked) this.#use(extent);
+    for (const extent of this.#picked) this.#markUsed(extent);
     while (this.#picked.length > 0) this.#picked.pop();
   }
 
@@ -323,7 +323,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     // Setting the length of a list is a call out of the engine, and gives up its memory.
     while (this.#images.length > 0) this.#pager.dirtied(this.#images.pop()!, lsn);
     while (this.#changed.length > 0) this.#pager.dirtied(this.#changed.pop()!, lsn);
-    if (this.#freed.length > 0) this.#giveBack(lsn);
+    if (this.#freed.length > 0) this.#releaseFreed(lsn);
     this.#guard.leave();
   }
 
@@ -363,7 +363,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   }
 
   /** Marks picked pages as used; the first of a region makes its bitmap page. */
-  #use(extent: Extent<PageId>): void {
+  #markUsed(extent: Extent<PageId>): void {
     const id = bitmapPageOf(extent.first);
     const { space } = this.#pager;
     if (space.needsBitmapPage(extent)) {
@@ -389,7 +389,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     return pageLsn(view) <= this.checkpointLsn;
   }
 
-  #giveBack(lsn: number): void {
+  #releaseFreed(lsn: number): void {
     this.freedLsn = lsn;
     for (const extent of this.#freed) {
       for (let page = 0; page < extent.count; page++)

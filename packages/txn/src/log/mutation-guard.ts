@@ -7,7 +7,7 @@ import { txnError } from "../base/txn-error.ts";
  * memory no longer tells the truth. Recovery starts again from the log.
  */
 export class MutationGuard {
-  readonly #poisoned: ((cause: unknown) => void)[] = [];
+  readonly #listeners: ((cause: unknown) => void)[] = [];
   #isMutating = false;
   #cause: unknown = undefined;
   #isPoisoned = false;
@@ -22,7 +22,7 @@ export class MutationGuard {
 
   /** Calls `listener` once, when the store is poisoned. */
   onPoisoned(listener: (cause: unknown) => void): void {
-    this.#poisoned.push(listener);
+    this.#listeners.push(listener);
   }
 
   enter(): void {
@@ -57,7 +57,7 @@ export class MutationGuard {
     if (this.#isPoisoned) return;
     this.#isPoisoned = true;
     this.#cause = cause;
-    for (const listener of this.#poisoned) listener(cause);
+    for (const listener of this.#listeners) listener(cause);
   }
 
   /** @throws {KvsError} `TXN_POISONED`, with the first cause. */

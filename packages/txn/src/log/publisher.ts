@@ -16,15 +16,15 @@ export type Published = Timestamp | Promise<Timestamp>;
 export type BatchListener = (batch: Uint8Array | undefined, timestamp: Timestamp) => void;
 
 /** Who waits for a batch. */
-interface Settler {
+interface Waiter {
   readonly resolve: (timestamp: Timestamp) => void;
   readonly reject: (error: unknown) => void;
 }
 
 /** Log of a replicated store whose batches are noted as one. */
-const STEP_BYTES: number = 64 << 10;
+const ENTRY_LOG_BYTES: number = 64 << 10;
 
-const NOBODY: Settler = { resolve: () => undefined, reject: () => undefined };
+const NO_WAITER: Waiter = { resolve: () => undefined, reject: () => undefined };
 
 /**
  * Makes committed batches visible, in order, when their commit records are durable.
@@ -38,7 +38,7 @@ export class Publisher {
   #durableTs: Timestamp;
   readonly #timestamps: Timestamp[] = [];
   readonly #lsns: number[] = [];
-  readonly #settlers: Settler[] = [];
+  readonly #waiters: Waiter[] = [];
   readonly #isReplicated: boolean;
   #head = 0;
   /** Each is called when `publishedTs` has grown. */
@@ -48,7 +48,7 @@ export class Publisher {
   /** The bytes of the batches that are not published yet. They are kept only while somebody listens. */
   #batches = new FreshMap<Timestamp, Uint8Array>();
   /** Of a replicated store: up to here batches share an entry. */
-  #stepEnd = 0;
+  #entryEndLsn = 0;
 
   constructor(publishedTs: Timestamp, { isReplicated = false } = {}) {
     this.#publishedTs = publishedTs;
@@ -82,8 +82,8 @@ export class Publisher {
    */
   add(timestamp: Timestamp, lsn: number, batch?: Uint8Array): Published {
     if (this.#isReplicated) {
-      this.#noteStep(timestamp, lsn);
-      if (timestamp > this.#publishedTs) this.show(timestamp, batch);
+      this.#addWithoutWaiter(timestamp, lsn);
+      if (timestamp > this.#publishedTs) this.makeVisible(timestamp, batch);
       this.#publish(timestamp);
       return timestamp;
     }
@@ -92,12 +92,12 @@ export class Publisher {
     return new Promise((resolve, reject) => {
       this.#timestamps.push(timestamp);
       this.#lsns.push(lsn);
-      this.#settlers.push({ resolve, reject });
+      this.#waiters.push({ resolve, reject });
     });
   }
 
   /** Makes a batch of a run visible. `add` follows in the same synchronous call, for the last of the run. */
-  show(timestamp: Timestamp, batch: Uint8Array | undefined): void {
+  makeVisible(timestamp: Timestamp, batch: Uint8Array | undefined): void {
     this.#publishedTs = timestamp;
     if (this.batchListeners.size > 0)
       for (const listener of this.batchListeners) listener(batch, timestamp);
@@ -109,30 +109,30 @@ export class Publisher {
     while (head < this.#lsns.length && this.#lsns[head]! <= lsn) head++;
     if (head === this.#head) return;
     this.#durableTs = this.#timestamps[head - 1]!;
-    const isHeard = this.batchListeners.size + this.#batches.size > 0;
-    if (isHeard && !this.#isReplicated) this.#tellBatches(head);
+    const hasListeners = this.batchListeners.size + this.#batches.size > 0;
+    if (hasListeners && !this.#isReplicated) this.#notifyBatchListeners(head);
     // All become visible before any is answered.
     if (this.#durableTs > this.#publishedTs) this.#publish(this.#durableTs);
-    for (let at = this.#head; at < head; at++) this.#settlers[at]!.resolve(this.#timestamps[at]!);
+    for (let at = this.#head; at < head; at++) this.#waiters[at]!.resolve(this.#timestamps[at]!);
     this.#head = head;
-    this.#forgetPublished();
+    this.#dropOldEntries();
   }
 
   /** Tells those who wait that nobody knows yet. Their batches are published when they are durable. */
   reportInDoubt(error: KvsError): void {
     this.#batches = new FreshMap(); // their callers may use the memory again
-    for (let at = this.#head; at < this.#settlers.length; at++) {
-      this.#settlers[at]!.reject(inDoubtUntil(error, this.#timestamps[at]!));
-      this.#settlers[at] = NOBODY;
+    for (let at = this.#head; at < this.#waiters.length; at++) {
+      this.#waiters[at]!.reject(inDoubtUntil(error, this.#timestamps[at]!));
+      this.#waiters[at] = NO_WAITER;
     }
   }
 
   /** Rejects every batch that is not published: nobody can tell whether it will be. */
   fail(error: unknown): void {
     this.#batches = new FreshMap();
-    for (let at = this.#head; at < this.#settlers.length; at++) this.#settlers[at]!.reject(error);
-    this.#head = this.#settlers.length;
-    this.#forgetPublished();
+    for (let at = this.#head; at < this.#waiters.length; at++) this.#waiters[at]!.reject(error);
+    this.#head = this.#waiters.length;
+    this.#dropOldEntries();
   }
 
   #publish(timestamp: Timestamp): void {
@@ -141,7 +141,7 @@ export class Publisher {
     if (this.listeners.size > 0) for (const listener of this.listeners) listener();
   }
 
-  #tellBatches(end: number): void {
+  #notifyBatchListeners(end: number): void {
     for (let at = this.#head; at < end; at++) {
       const timestamp = this.#timestamps[at]!;
       const batch = this.#batches.get(timestamp);
@@ -151,24 +151,24 @@ export class Publisher {
   }
 
   /** Nobody waits: it is enough to know after every so many bytes what is durable. */
-  #noteStep(timestamp: Timestamp, lsn: number): void {
+  #addWithoutWaiter(timestamp: Timestamp, lsn: number): void {
     const last = this.#lsns.length - 1;
-    if (last >= this.#head && lsn < this.#stepEnd) {
+    if (last >= this.#head && lsn < this.#entryEndLsn) {
       this.#timestamps[last] = timestamp;
       this.#lsns[last] = lsn;
       return;
     }
-    this.#stepEnd = lsn + STEP_BYTES;
+    this.#entryEndLsn = lsn + ENTRY_LOG_BYTES;
     this.#timestamps.push(timestamp);
     this.#lsns.push(lsn);
-    this.#settlers.push(NOBODY);
+    this.#waiters.push(NO_WAITER);
   }
 
-  #forgetPublished(): void {
+  #dropOldEntries(): void {
     if (this.#head < this.#lsns.length && this.#head < 4096) return;
     this.#timestamps.splice(0, this.#head);
     this.#lsns.splice(0, this.#head);
-    this.#settlers.splice(0, this.#head);
+    this.#waiters.splice(0, this.#head);
     this.#head = 0;
   }
 }

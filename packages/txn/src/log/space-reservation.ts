@@ -19,7 +19,7 @@ const PAGES_URGENT = 8;
 /** What a leaf holds of a row beyond its key and value. */
 const ROW_OVERHEAD_BYTES = 24;
 /** For so long nobody else is taken to fill the disk. */
-const LOOK_MS = 200;
+const FREE_SPACE_CACHE_MS = 200;
 /** Splits of full leaves provided for: 16 MiB. A batch that needs more pages asks for them half way. */
 const SPLIT_PAGES_MAX = 4096;
 
@@ -79,7 +79,7 @@ export class SpaceReservation {
     const { pager, wal, isReplicated } = this.#deps;
     if (this.#awaitsUpgrade) return false;
     if (pager.space.freePages < pagesFor(batchBytes, splits) + PAGES_URGENT) return false;
-    const logBytes = logBytesFor(batchBytes, rows) + this.#recordBytes(batchBytes);
+    const logBytes = logBytesFor(batchBytes, rows) + this.#streamRecordBytes(batchBytes);
     const mustAsk = this.#overwritingTakesSpace && !isReplicated;
     if (mustAsk && !this.#isOverwritable(logBytes)) return false;
     const space = wal.ensureSpace(logBytes);
@@ -107,7 +107,7 @@ export class SpaceReservation {
     const { batchBytes, rows, isUrgent } = demand;
     // What comes to a replicated store is decided: whoever decided it has asked.
     if (this.#overwritingTakesSpace && !isReplicated) await this.#requireOverwritable(demand);
-    await this.reserveSlice(demand, this.#recordBytes(batchBytes));
+    await this.reserveSlice(demand, this.#streamRecordBytes(batchBytes));
     const wanted = pagesFor(batchBytes, rows) + (isUrgent ? 0 : PAGES_URGENT);
     const missing = wanted - pager.space.freePages;
     if (missing <= 0) return;
@@ -129,7 +129,7 @@ export class SpaceReservation {
   async #requireOverwritable(demand: Demand): Promise<void> {
     const { environment, path, wal, onLogFull } = this.#deps;
     const { batchBytes, rows } = demand;
-    const ownBytes = logBytesFor(batchBytes, rows) + this.#recordBytes(batchBytes);
+    const ownBytes = logBytesFor(batchBytes, rows) + this.#streamRecordBytes(batchBytes);
     if (this.#isOverwritable(ownBytes)) return;
     const { segmentBytes } = wal.stats();
     // Half way through a segment the log makes the next one, and asks nobody.
@@ -138,11 +138,11 @@ export class SpaceReservation {
     const leftBytes = freeBytes - this.missingBytes(demand, 0) - ahead;
     if (leftBytes < 0) {
       onLogFull();
-      throw noSpaceToOverwrite(path);
+      throw noSpaceToOverwriteError(path);
     }
     if (demand.isUrgent) return;
     this.#overwritableTo = wal.endLsn + ownBytes + Math.min(leftBytes, segmentBytes) / 4;
-    this.#overwritableUntilMs = environment.clock.monotonicMs() + LOOK_MS;
+    this.#overwritableUntilMs = environment.clock.monotonicMs() + FREE_SPACE_CACHE_MS;
   }
 
   /** Whether a put could store what the release that the header still admits would misread. See `Store.upgrade`. */
@@ -150,7 +150,7 @@ export class SpaceReservation {
     return this.#deps.checkpointer.isUpgradePending && !this.#deps.isReplicated;
   }
 
-  #recordBytes(batchBytes: number): number {
+  #streamRecordBytes(batchBytes: number): number {
     return this.#deps.logsBatches ? batchBytes : 0;
   }
 
@@ -184,7 +184,7 @@ export class SpaceReservation {
   }
 }
 
-function noSpaceToOverwrite(path: string): KvsError {
+function noSpaceToOverwriteError(path: string): KvsError {
   const message =
     `the disk with "${path}" is nearly full, and its file system needs free space even to overwrite data: ` +
     "writes are rejected, but reads still work; free some disk space, or delete data that you do not need";

@@ -60,8 +60,8 @@ export class ReplicatedWrites {
     requireOpen();
     assert(isReplicated, "a store that takes the batches of a log was opened for that");
     const applied = queue.submit(batch, timestamp);
-    if (applied instanceof Promise) return applied.then(() => this.#applied(batch, timestamp));
-    this.#applied(batch, timestamp);
+    if (applied instanceof Promise) return applied.then(() => this.#afterApply(batch, timestamp));
+    this.#afterApply(batch, timestamp);
   }
 
   /**
@@ -78,7 +78,8 @@ export class ReplicatedWrites {
     requireOpen();
     assert(isReplicated, "only the batches of a log form runs");
     const end = queue.submitRun(batches, from);
-    for (let at = from; at < end; at++) this.#applied(batches[at]!.batch, batches[at]!.timestamp);
+    for (let at = from; at < end; at++)
+      this.#afterApply(batches[at]!.batch, batches[at]!.timestamp);
     return end;
   }
 
@@ -100,7 +101,7 @@ export class ReplicatedWrites {
     return this.#deps.queue.demandOf(batch).isUrgent;
   }
 
-  #applied(batch: Uint8Array, timestamp: Timestamp): void {
+  #afterApply(batch: Uint8Array, timestamp: Timestamp): void {
     const { vacuum, schedule } = this.#deps;
     vacuum.note(batch, timestamp);
     schedule.noteLog();

@@ -82,8 +82,8 @@ test("a listener of a replicated store gets each batch of a run once", () => {
   const heard: unknown[] = [];
   publisher.batchListeners.add((batch) => heard.push(batch?.[0]));
 
-  publisher.show(1, Uint8Array.of(1));
-  publisher.show(2, Uint8Array.of(2));
+  publisher.makeVisible(1, Uint8Array.of(1));
+  publisher.makeVisible(2, Uint8Array.of(2));
   void publisher.add(2, 200);
   void publisher.add(3, 300, Uint8Array.of(3));
   publisher.advance(300);
