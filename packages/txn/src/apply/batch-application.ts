@@ -23,19 +23,18 @@ import { type MutationGuard } from "../log/mutation-guard.ts";
 import { SLICE_LOG_BYTES } from "../log/space-reservation.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 
-/** Rows, and bytes of log, after which a batch lets the event loop run: about 2 ms. */
+/** A batch is applied in slices, and yields between them. This many rows take about 2 ms. */
 const SLICE_ROWS = 256;
-/** Bytes of values compressed in one turn: about two milliseconds. */
+/** A slice also ends after compressing this many bytes, which take about 2 ms. */
 const SLICE_PACKED_BYTES: number = 512 << 10;
-/** After so many rows in a row have gone into one leaf, the next ones are offered to a bulk insert. */
+/** After this many consecutive rows have gone into one leaf, a bulk insert is tried. */
 const SAME_LEAF_ROWS = 3;
-/** Rows that go one by one after a bulk insert has taken none. The pause doubles with each further refusal. */
+/** The rows to insert singly after a failed bulk insert. Each further failure doubles this. */
 const BULK_PAUSE_ROWS = 4;
-/** For the length of a slice, so many rows of a bulk insert count as one row, and so do so many of their bytes. */
+/** Towards `SLICE_ROWS`, this many rows or bytes of a bulk insert count as one row. */
 const BULK_ROWS_PER_ROW = 8;
 const BULK_BYTES_PER_ROW = 1024;
 
-/** What `run` came to. */
 export type ApplicationState = "done" | "slice-over";
 
 export interface ApplicationDependencies {
@@ -43,24 +42,23 @@ export interface ApplicationDependencies {
   readonly mini: MiniTransaction;
   readonly wal: Wal;
   readonly guard: MutationGuard;
-  /** No reader, now or later, reads below it. */
+  /** Returns the oldest timestamp at which anyone may still read. */
   readonly horizon: () => Timestamp;
-  /** What compresses long values; `undefined` if they are kept as they are. */
+  /** Compresses long values. `undefined` if they are stored uncompressed. */
   readonly packing?: ValuePacking | undefined;
-  /** Tells the store's durable format, which decides whether long values get tails that share pages. */
+  /** Has the durable data format, which decides whether the tails of long values share pages. */
   readonly checkpointer: { readonly format: number };
-  /** Logs each batch as it is; `undefined` if the store has none. */
+  /** Logs a copy of each batch. `undefined` if the store has no commit stream. */
   readonly stream?: CommitStream | undefined;
   readonly shortcuts: Shortcuts;
 }
 
 /**
- * Applies one batch after another to the trees. Rows that need nothing else share a mini-transaction, as
- * many as follow each other. The last record commits. Where ascending rows crowd into a leaf, a `BulkInsert`
- * writes whole leaves of them.
+ * Inserts the rows of one batch at a time into the trees. Consecutive rows that allocate no pages
+ * share a mini-transaction. The batch's last log record commits it. If many ascending rows fall
+ * into one leaf, a `BulkInsert` writes whole leaves of them.
  *
- * `run` may be left by a page miss at any point between two mini-transactions, and goes on there
- * when called again.
+ * A page miss may interrupt `run` between two mini-transactions. The next call resumes there.
  */
 export class BatchApplication extends ManyFields {
   readonly #deps: ApplicationDependencies;
@@ -76,18 +74,19 @@ export class BatchApplication extends ManyFields {
   };
   readonly #batch = new BatchReader();
   readonly #puts = new ShortPuts();
-  /** The leaf of the latest row, and how many rows in a row went there. */
+  /** The frame of the latest row's leaf, and the number of consecutive rows that went there. */
   #lastFrame = -1;
   #sameLeafRows = 0;
-  /** No bulk insert is tried while more rows remain; and the length of the next such pause. */
+  /** No bulk insert is tried while more than this many rows remain. */
   #bulkResumesAt = 0;
   #bulkPauseRows = 0;
   #isUnderWay = false;
   #timestamp: Timestamp = 0;
   #tree: TreeHandle | undefined = undefined;
+  /** The next step: read a row, write the pages of its long value, or insert the row. */
   #phase: "next" | "value" | "row" = "next";
   #hasCommitted = false;
-  /** Whether the commit stream has yet to log the batch under way. */
+  /** Whether the commit stream has yet to log the current batch. */
   #isUnrecorded = false;
 
   constructor(deps: ApplicationDependencies) {
@@ -96,7 +95,7 @@ export class BatchApplication extends ManyFields {
     this.#overflow = new OverflowWriter(deps.mini, deps.packing);
   }
 
-  /** Begins a batch. Its timestamp is newer than every one before. */
+  /** Begins a batch. Its timestamp must be newer than that of every committed batch. */
   begin(batch: Uint8Array, timestamp: Timestamp): void {
     const { mini } = this.#deps;
     this.#batch.reset(batch);
@@ -112,19 +111,15 @@ export class BatchApplication extends ManyFields {
     mini.owner.joinsRows = this.#batch.remaining > 1;
   }
 
-  /** Whether the log holds the decision on the batch under way. */
+  /** Whether the record that commits the current batch has been appended to the log. */
   get hasCommitted(): boolean {
     return this.#hasCommitted;
   }
 
-  /**
-   * Aborts the batch under way.
-   *
-   * @returns What has to be taken back, in this turn: what it left in the log, if anything.
-   */
+  /** Aborts the current batch. If it has log records, returns it for an undo in the same turn. */
   abandon(error: unknown): ActiveBatch | undefined {
     const { guard, mini } = this.#deps;
-    if (this.#hasCommitted) guard.poison(error); // nobody can take back a decision
+    if (this.#hasCommitted) guard.poison(error); // a commit cannot be undone
     const left = mini.active();
     if (!guard.isPoisoned) mini.startAttempt();
     this.#end();
@@ -145,7 +140,7 @@ export class BatchApplication extends ManyFields {
       try {
         return this.#runSlice();
       } finally {
-        mini.closeRows(); // what stopped between two rows leaves those before whole
+        mini.closeRows(); // logs the finished rows, also after a page miss
       }
     });
   }
@@ -187,15 +182,15 @@ export class BatchApplication extends ManyFields {
     return 0;
   }
 
-  /** Inserts the next rows in one mini-transaction, if enough of them belong to one leaf. Returns how many. */
+  /** Inserts the next rows together if enough of them belong to one leaf. Returns their number. */
   #insertBulk(): number {
     const batch = this.#batch;
     if (batch.remaining < BULK_ROWS_MIN || batch.remaining > this.#bulkResumesAt) return 0;
     const { mini, horizon, shortcuts } = this.#deps;
     if (!shortcuts["bulk-insert"].isOn) return 0;
     const { bulk } = this.#tree!.writer;
-    // The pause also follows a page miss. A bulk insert needs more pages at once than the pager keeps for the next attempt,
-    // so in a small cache it could miss for ever.
+    // The pause also follows a page miss. A bulk insert needs more pages at once than the pager
+    // keeps for the next attempt, so in a small cache it could miss forever.
     this.#bulkResumesAt = batch.remaining - this.#bulkPauseRows;
     this.#bulkPauseRows = Math.min(2 * this.#bulkPauseRows, SLICE_ROWS);
     mini.startAttempt();
@@ -243,7 +238,7 @@ export class BatchApplication extends ManyFields {
     this.#phase = "row";
   }
 
-  /** One mini-transaction. Returns whether the row is complete. */
+  /** Runs one mini-transaction, and returns whether the row is complete. */
   #step(batch: BatchReader): boolean {
     const { mini, horizon } = this.#deps;
     if (this.#phase === "value") {
@@ -262,7 +257,7 @@ export class BatchApplication extends ManyFields {
     return true;
   }
 
-  /** The pages of a long value are written: the row holds their descriptor. */
+  /** Call it once a long value's pages are written. The row then stores their descriptor. */
   #endValue(): void {
     const value = this.#value;
     value.piece = this.#overflow.piece;
@@ -275,7 +270,7 @@ export class BatchApplication extends ManyFields {
     this.#beginInsert();
   }
 
-  /** With the record of the last rows, if they share one; else with one of its own. */
+  /** Commits the batch with the open record of its last rows, or else with a COMMIT record. */
   #commit(): void {
     if (this.#deps.mini.closeRows(true)) this.#hasCommitted = true;
     else this.#appendCommit();
@@ -304,7 +299,7 @@ function bulkWeight(rows: number, bytes: number): number {
   return Math.ceil(rows / BULK_ROWS_PER_ROW + bytes / BULK_BYTES_PER_ROW);
 }
 
-/** Reads so many rows, and writes their trees and keys. A batch has them in the same form, behind the type of a mutation. */
+/** Copies the trees and keys of the next `count` rows. Undo uses the batch's encoding of them. */
 function writeUndoKeys(writer: ByteWriter, row: BatchReader, count: number): void {
   const source = wordsOf(row.bytes);
   writer.reset();
@@ -320,9 +315,9 @@ function writeUndoKeys(writer: ByteWriter, row: BatchReader, count: number): voi
   }
 }
 
-/** The next rows of a batch, as far as they put short values into the tree of the row before them. */
+/** Reads a batch's next rows, as long as they put short values into the previous row's tree. */
 class ShortPuts implements SortedRows {
-  /** A subclass of the reader would give `next` a second shape to look for, in every batch. */
+  /** Not a base class, because a second object shape would slow down `next` for every batch. */
   readonly reader: BatchReader = new BatchReader();
   #tree = 0;
 

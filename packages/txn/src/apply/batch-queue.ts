@@ -16,9 +16,9 @@ import { txnError, withoutEffect } from "../base/txn-error.ts";
 
 type ApplyListener = { onApplied(): void };
 
-/** Batches that wait for their turn hold so many bytes at most: two of the longest. */
+/** The memory limit for batches that wait in the queue: two of the maximum size. */
 export const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
-/** What a waiting batch holds besides its bytes. */
+/** The memory that a waiting batch takes besides its bytes. */
 export const WAITING_BATCH_BYTES = 512;
 
 export interface BatchQueueDependencies {
@@ -34,24 +34,24 @@ export interface BatchQueueDependencies {
   readonly logSync: LogSync;
   readonly liveUndo: LiveUndo;
   readonly prefetch: LeafPrefetch;
-  /** How long a batch is to wait before it begins, so that a checkpoint catches up; 0 mostly. */
+  /** Returns how long to delay a batch so that a checkpoint can catch up. Usually 0. */
   readonly delayMs: () => number;
 }
 
 /**
- * Applies batches strictly one after the other, in the order of `submit`, and has them made durable
- * together.
+ * Applies batches one at a time, in the order of `submit`, and has them synced together.
  *
- * A batch whose pages are resident is applied within `submit`, without waiting, unless this turn has
- * lasted long already. One that misses a page holds up those behind it until it is applied; it does
- * not hold up readers, nor the log. One that fails half way is taken back before the next begins.
- * Other work that must not meet a half-applied batch takes its turn among them (`exclusive`).
+ * A batch whose pages are cached is applied within `submit`, unless this turn's budget is spent. A
+ * batch that must wait *holds* the queue: it delays later batches, but not readers or the log. A
+ * batch that fails halfway is undone before the next one begins. Other work that must not see a
+ * half-applied batch holds the queue through `exclusive`.
  */
 export class BatchQueue {
   readonly #deps: BatchQueueDependencies;
   readonly #waiting: (() => void)[] = [];
   readonly #reader = new BatchReader();
   readonly #budget: TurnBudget;
+  /** Whether the queue is held. `#waiting` is empty unless it is. */
   #isBusy = false;
   #waitingBytes = 0;
   /** The batch that is being applied. */
@@ -65,16 +65,15 @@ export class BatchQueue {
   }
 
   /**
-   * Applies an encoded batch, and answers its timestamp when it is published: in a replicated store within
-   * the call, if nothing has to be waited for.
+   * Applies an encoded batch, and returns its timestamp once it is published. A replicated store
+   * returns it synchronously if the batch does not have to wait.
    *
-   * @param batch Must stay unchanged until then.
-   * @param timestamp Greater than all before. Default: now.
-   * @param listener Told when the batch is applied.
-   * @throws {KvsError} `TXN_POISONED` (outcome none: refused; unknown: the store failed while the
-   *   batch was under way); `TXN_OVERLOADED`, `DISK_FULL`, `WAL_DISK_FULL` (retryable, outcome
-   *   none, or unknown if it is applied and the log has no room for a long time); errors of reading
-   *   pages (outcome none).
+   * @param batch Must stay unchanged until it is published or has failed.
+   * @param timestamp Must be greater than all earlier ones. Default: the current time.
+   * @throws {KvsError} `TXN_POISONED` (outcome none if the batch was refused, unknown if the store
+   *   failed while it was in progress); `TXN_OVERLOADED`, `DISK_FULL`, `WAL_DISK_FULL` (retryable;
+   *   outcome none, or unknown if it is applied and the log stays full); page read errors (outcome
+   *   none).
    */
   submit(batch: Uint8Array, timestamp?: Timestamp, listener?: ApplyListener): Published {
     const rows = this.#reader.reset(batch).remaining;
@@ -100,7 +99,6 @@ export class BatchQueue {
     return end;
   }
 
-  /** What a batch asks for. */
   demandOf(batch: Uint8Array): Demand {
     return demandOf(batch, this.#reader);
   }
@@ -122,8 +120,7 @@ export class BatchQueue {
   }
 
   /**
-   * Waits until there is space in the log and in the page file for a batch of this size. Call it in a
-   * turn of one's own.
+   * Waits for space in the log and the page file. The caller must hold the queue.
    *
    * @throws {KvsError} `TXN_POISONED`; `DISK_FULL`, `WAL_DISK_FULL` (retryable, outcome none).
    */
@@ -150,7 +147,7 @@ export class BatchQueue {
 
   readonly #run = (): ApplicationState => this.#deps.application.run();
 
-  /** @param holdsQueue Whether it has waited for its turn, and so passes that on. */
+  /** @param holdsQueue Whether the batch has waited for the queue, and so must release it. */
   #submitNow(
     batch: Uint8Array,
     given: Timestamp | undefined,
@@ -166,7 +163,7 @@ export class BatchQueue {
         const isPublished = this.#publish(timestamp, listener);
         if (!holdsQueue) return isPublished;
         this.#release();
-        // One more promise, as `#finish` has: or it would be answered before earlier batches of its group.
+        // Without the extra promise that `#finish` also has, earlier batches would resolve later.
         return Promise.resolve(isPublished).then((published) => published);
       }
     } catch (error) {
@@ -219,13 +216,13 @@ export class BatchQueue {
       assert(!(time instanceof CountingClock), "a replicated store takes the batches of its log");
       return time.next();
     }
-    // Not `time.last`: a batch that was taken back half way, for the disk was full, comes again with its own.
+    // Not `time.last`: a batch that was undone on a full disk is retried with the same timestamp.
     assert(given > publisher.publishedTs, "timestamps of a replicated log only grow");
     time.witness(given);
     return given;
   }
 
-  /** Applies the rest of the batch under way, and lets the next one in. */
+  /** Applies the rest of the current batch, and releases the queue. */
   async #finish(
     timestamp: Timestamp,
     demand: Demand,
@@ -241,7 +238,7 @@ export class BatchQueue {
     return applied.isPublished;
   }
 
-  /** The promise is wrapped, for the next batch may begin before it is settled. */
+  /** Returns the promise in an object, because the next batch may begin before it settles. */
   async #applyRest(
     timestamp: Timestamp,
     demand: Demand,
@@ -249,8 +246,7 @@ export class BatchQueue {
   ): Promise<{ readonly isPublished: Published }> {
     const { application, clock, space, logSync } = this.#deps;
     for (;;) {
-      // Applied and announced to the publisher in one turn: nothing can fail, nor become durable,
-      // in between.
+      // The last slice and `#publish` share a turn, so no failure or sync comes between them.
       const applied = await this.#attempt(() => {
         if (application.run() === "slice-over") return undefined;
         return { isPublished: this.#publish(timestamp, listener) };
@@ -262,7 +258,7 @@ export class BatchQueue {
     }
   }
 
-  /** A full disk has no long extent any more: the second try takes the short ones that are free. */
+  /** Retries once on a full disk. The retry uses short free extents instead of a long one. */
   async #attempt<T>(body: () => T): Promise<T> {
     const { pager } = this.#deps;
     try {
@@ -283,7 +279,7 @@ export class BatchQueue {
     return isPublished;
   }
 
-  /** Takes back the batch under way, and ends its turn. */
+  /** Undoes the current batch, and releases the queue. */
   async #fail(error: unknown): Promise<never> {
     const { application, guard, liveUndo } = this.#deps;
     const outcome = application.hasCommitted ? "unknown" : "none";
@@ -312,7 +308,7 @@ export class BatchQueue {
     assert(this.#isBusy, "only a turn that was taken ends");
     const next = this.#waiting.shift();
     if (next === undefined) this.#isBusy = false;
-    else next(); // the turn passes on directly: nobody overtakes
+    else next(); // the queue stays busy, so a new batch cannot overtake
   }
 }
 
@@ -321,7 +317,7 @@ export function overloadedError(): Error {
   return txnError("TXN_OVERLOADED", message, { retryable: true });
 }
 
-/** What a batch asks for. One that only deletes may use what is kept for making room. */
+/** Measures a batch. It is urgent if it only deletes. */
 function demandOf(batch: Uint8Array, reader: BatchReader): Demand {
   reader.reset(batch);
   const rows = reader.remaining;
@@ -331,13 +327,13 @@ function demandOf(batch: Uint8Array, reader: BatchReader): Demand {
   return { batchBytes: batch.length, rows, isUrgent };
 }
 
-/** Leaves on their way at the same time: a few for each thread that reads. */
+/** The most leaves that are read at once: a few for each I/O thread. */
 const PREFETCHES_MAX = 32;
-/** Rows of one batch that are looked ahead for. */
+/** The most rows of one batch whose leaves are prefetched. */
 const ROWS_MAX = 64;
-/** With fewer frames the leaves would push each other out. */
+/** In a smaller cache, the prefetched leaves would evict each other. */
 const FRAMES_MIN = 1024;
-/** Of the frames: so many batches wait for a way at most. The leaves of more would be evicted before their turn. */
+/** The most waiting batches per cache frame. The leaves of more would be evicted before use. */
 const WAITING_SHARE = 1 / 8;
 
 export interface LeafPrefetchDependencies {
@@ -346,17 +342,16 @@ export interface LeafPrefetchDependencies {
 }
 
 /**
- * Has the leaves of batches that wait for their turn brought into memory meanwhile. Batches are applied
- * one after the other, so that each would wait for its pages alone; like this the disk reads for many
- * at once. It changes nothing but the time it takes.
+ * Reads the leaves of waiting batches into the cache, many at once. Batches are applied one at a
+ * time, so each would otherwise wait for its own reads. This changes no result.
  */
 export class LeafPrefetch {
   readonly #deps: LeafPrefetchDependencies;
   readonly #reader = new BatchReader();
   readonly #probe = new Probe();
-  /** Ways that were gone, for the next ones: each is kilobytes large. At most `PREFETCHES_MAX`. */
+  /** Descents for reuse, because each takes kilobytes. At most `PREFETCHES_MAX`. */
   readonly #spareDescents: Descent[] = [];
-  /** Batches for which no way was free yet, in the order of their turns. */
+  /** The batches whose prefetch has not begun, in queue order. */
   readonly #waiting: Uint8Array[] = [];
   #running = 0;
 
@@ -364,7 +359,7 @@ export class LeafPrefetch {
     this.#deps = deps;
   }
 
-  /** Looks ahead for a batch, now or when earlier leaves have arrived. It must stay unchanged until `forget`. */
+  /** Prefetches for a batch, now or later. The batch must stay unchanged until `forget`. */
   note(batch: Uint8Array): void {
     const { frameCount } = this.#deps.pager;
     if (frameCount < FRAMES_MIN || this.#waiting.length >= frameCount * WAITING_SHARE) return;
@@ -372,7 +367,7 @@ export class LeafPrefetch {
     this.#fetchWaiting();
   }
 
-  /** The batch has its turn. */
+  /** Call it when the batch reaches the front of the queue. */
   forget(batch: Uint8Array): void {
     if (this.#waiting[0] === batch) this.#waiting.shift();
   }
@@ -408,10 +403,10 @@ export class LeafPrefetch {
       this.#spareDescents.push(descent);
       this.#fetchWaiting();
     };
-    loading.then(end, end); // of a failure the batch itself will be told
+    loading.then(end, end); // the batch will meet a read error itself
   }
 
-  /** Mostly only the leaf is missing. That takes no attempt, whose miss and promises cost as much as the read. */
+  /** Usually only the leaf is missing. `preload` then avoids a miss, which is as slow as a read. */
   #load(descent: Descent): Promise<unknown> | undefined {
     const { pager } = this.#deps;
     try {
@@ -422,5 +417,5 @@ export class LeafPrefetch {
   }
 }
 
-/** Where a new version of a key goes. */
+/** A probe with this timestamp finds the leaf that gets a key's next version. */
 const NEWEST: Timestamp = Number.MAX_SAFE_INTEGER;

@@ -9,9 +9,9 @@ import { type MutationGuard } from "../log/mutation-guard.ts";
 import { type Publisher } from "../log/publisher.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 
-/** Batches of one run: as many rows as share a record. */
+/** The most batches in one run, which equals the most rows in one log record. */
 const RUN_BATCHES_MAX = 32;
-/** A longer batch has a value with pages of its own. */
+/** A longer batch has a value that needs its own pages. */
 const RUN_BATCH_BYTES_MAX = 4096;
 
 /** A batch from a replicated log, with the timestamp that gives its position in that log. */
@@ -27,18 +27,19 @@ export interface BatchRunDependencies {
   readonly guard: MutationGuard;
   readonly publisher: Publisher;
   readonly shortcut: Shortcut;
-  /** No reader, now or later, reads below it. */
+  /** Returns the oldest timestamp at which anyone may still read. */
   readonly horizon: () => Timestamp;
 }
 
 /**
- * Applies batches of one short row each as if they were one, in a replicated store. They share the checks for space and
- * the records of the log, and each row has the timestamp of its own batch as its version.
+ * Applies a *run*: consecutive batches of one short row each, in a replicated store. They share the
+ * checks for space and the log records, but each row gets its own batch's timestamp.
  *
- * 1. A record holds whole batches, and commits them under the timestamp of the last. So nothing is ever taken back, and
- *    a crash leaves a prefix of the batches.
- * 2. A run is synchronous. It ends before a batch that would have to wait, or that fails: `BatchApplication` takes that.
- * 3. A run ends with the first row that needs a split. It therefore takes no more pages than one batch may.
+ * 1. A record holds whole batches, and commits them under the timestamp of the last one. So nothing
+ *    is ever undone, and a crash leaves a prefix of the batches.
+ * 2. A run is synchronous. It ends before a batch that must wait or that fails. The caller passes
+ *    that batch to `BatchQueue.submit`.
+ * 3. A run ends with the first row that needs a split, so it needs no more pages than one batch.
  */
 export class BatchRun {
   readonly #deps: BatchRunDependencies;
@@ -59,10 +60,11 @@ export class BatchRun {
   }
 
   /**
-   * Applies the batches [from, to), or the first of them. Readers see them; the caller tells the publisher where they end.
+   * Applies the batches [from, to), or a prefix of them, and makes them visible to readers. The
+   * caller must then call `Publisher.add` for the last one.
    *
-   * @param to As `endOfRun` gives it.
-   * @returns The first that is not applied.
+   * @param to The result of `endOfRun`.
+   * @returns The index of the first batch that was not applied.
    * @throws {KvsError} `TXN_POISONED`.
    */
   apply(batches: readonly StampedBatch[], from: number, to: number): number {
@@ -78,7 +80,7 @@ export class BatchRun {
     } catch (error) {
       if (!(error instanceof PageMiss) && !isKvsError(error)) throw error;
       if (guard.isPoisoned) throw guard.error("unknown");
-      mini.startAttempt(); // gives back what a split had picked
+      mini.startAttempt(); // releases the pages that a split had picked
     } finally {
       mini.endBatch();
       this.#reader.release();
@@ -124,13 +126,13 @@ export class BatchRun {
       if (writer.insert(value, horizon())) break;
       this.#end = this.#next + 1; // rule 3
     }
-    // At once, or the versions of a key that comes again and again would all be kept, and split its leaf.
+    // Publishing now lets old versions be pruned. Otherwise a hot key would split its leaf.
     publisher.makeVisible(timestamp, batch);
     this.#next++;
   }
 }
 
-/** Where the batches from `from` on end that may form a run. */
+/** Returns the index after the last batch that may be part of a run that starts at `from`. */
 export function endOfRun(batches: readonly StampedBatch[], from: number): number {
   const limit = Math.min(batches.length, from + RUN_BATCHES_MAX);
   let to = from;

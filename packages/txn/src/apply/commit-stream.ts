@@ -1,19 +1,22 @@
 /**
- * The commits of a store that is not replicated, in order, for whoever keeps them elsewhere.
+ * The commits of a store that is not replicated, in order, for a reader that copies them elsewhere.
  *
- * The other records of the log describe pages. So while the stream is on, each batch is also logged as it is, before its first
- * change and under the same sync:
+ * The log's other records describe pages. So while the stream is on, each encoded batch is logged
+ * too, before its first page change and under the same sync:
  *
- *   BATCH   timestamp (8) previous (8) batch        `previous` is the newest commit before it, of any kind
+ *   BATCH   timestamp (8) previous (8) batch     `previous` is the latest commit, of any kind
  *
- * 1. A crash cannot leave a commit without its record. It can leave a record without its commit, as a failed batch does.
- * 2. A record's batch has committed if the next record names it as `previous`, or if it is the store's newest commit.
- * 3. A bulk load, a new tree, and all commits of a time with the stream off have no record. The next record then names a
- *    timestamp that no record has, and the stream reports that the commits before it are gone.
- * 4. The log is kept from the first record that was not released; after an open, from its head. That hold is given up when it
- *    outgrows its limit or half of the free space, or when the disk is full. No write waits for the reader.
- * 5. A store that is opened without its reader goes on recording (stream-settings.ts). If it has to give up the hold, the
- *    stream has a gap anyway, so recording ends until a reader starts it again.
+ * 1. A crash cannot leave a commit without its record. A crash or a failed batch can leave a record
+ *    without its commit.
+ * 2. A record's batch has committed if the next record names it as `previous`, or if it is the
+ *    store's newest commit.
+ * 3. Bulk loads, new trees, and commits made while the stream was off have no record. The next
+ *    record then names a timestamp that no record has, and the stream reports a gap (`gone`).
+ * 4. A *hold* keeps the log from the first unreleased record, or after an open from the log's head.
+ *    The hold is dropped when it outgrows its limit or half of the free space, or when the disk is
+ *    full. No write waits for the reader.
+ * 5. A store that is opened without its reader goes on recording (stream-settings.ts). If it drops
+ *    the hold, the stream has a gap anyway, so recording ends until a reader starts it again.
  */
 import { BASELINE_FORMAT, ByteReader, ByteSlabs, ByteWriter } from "@kvs/codec/internal";
 import { type Environment, TurnBudget, assert, isKvsError } from "@kvs/env/internal";
@@ -28,11 +31,11 @@ import { type Timestamp } from "../base/timestamp.ts";
 const HEAD_BYTES = 16;
 /** A longer batch is lent to the log, which copies it over several turns. */
 const COPIED_BYTES_MAX: number = 256 << 10;
-/** The free space is asked for whenever the held log has grown by this much, or by an eighth. */
+/** Free space is checked when the held log has grown by an eighth, and by at least this much. */
 const CHECK_BYTES_MIN: number = 256 << 10;
-/** Each read of the log costs a turn of the event loop, in which the writers can add a MiB or two. */
+/** The size of a log read. Each read costs a turn, in which writers can add a MiB or two. */
 const READ_BYTES = { min: 64 << 10, max: 4 << 20 } as const;
-/** Errors of a log that no longer has the records, or not in a form that can be trusted. */
+/** The errors that mean that the log has lost the records, or that they cannot be trusted. */
 const LOSSES = ["WAL_TRUNCATED", "WAL_DAMAGED", "WAL_KEY_UNKNOWN", "WAL_NOT_AUTHENTIC"] as const;
 
 export interface CommitStreamOptions {
@@ -61,7 +64,7 @@ export interface CommitStreamDependencies extends StreamSettings {
   readonly requireOpen: () => void;
 }
 
-/** All records that follow the commit `timestamp` lie at or behind `position`. */
+/** The records of all commits after `timestamp` lie at or after `position` in the log. */
 interface Mark {
   readonly timestamp: Timestamp;
   readonly position: number;
@@ -84,12 +87,12 @@ export class CommitStream {
   readonly #record = new ByteWriter();
   #isStarted: boolean;
   #removingSettings: Promise<void> | undefined;
-  /** `undefined` while no record waits for its release. */
+  /** Keeps unreleased records in the log. `undefined` once all are released or dropped. */
   #hold: WalRetention | undefined;
   #newestTs: Timestamp;
-  /** Where the latest read began and ended. */
+  /** Where the latest successful read began and ended, so that the next read can start there. */
   #marks: readonly Mark[] = [];
-  /** The length of the held log at which the free space is looked at next. */
+  /** The length of the held log at which the free space is checked next. */
   #nextCheckBytes: number = CHECK_BYTES_MIN;
 
   constructor(deps: CommitStreamDependencies) {
@@ -116,7 +119,7 @@ export class CommitStream {
     this.#isStarted = true;
   }
 
-  /** Resolves once the stream changes no file. Only the store calls this. */
+  /** Waits until the stream has finished changing files. Only the store calls this. */
   async idle(): Promise<void> {
     await this.#removingSettings;
   }
@@ -186,7 +189,7 @@ export class CommitStream {
     this.#hold ??= wal.retain(HOLD_NAME, wal.lastStart);
   }
 
-  /** Rule 4. Checkpoints call it too, because compactions and key rotations fill the log without commits. */
+  /** Enforces rule 4. Checkpoints call it too, since maintenance fills the log without commits. */
   #limitHold(): void {
     const heldBytes = this.#heldBytes;
     if (heldBytes > this.holdBytes && this.#keepsOldLog) this.#dropCommits("limit");
@@ -211,7 +214,7 @@ export class CommitStream {
     return this.#hold === undefined ? 0 : this.#deps.wal.endLsn - this.#hold.position;
   }
 
-  /** Whether a checkpoint has left log for the hold. Until then the hold costs no space, so giving it up would gain none. */
+  /** Whether the hold keeps a segment that recovery no longer needs, and so costs disk space. */
   get #keepsOldLog(): boolean {
     const { wal, checkpointer } = this.#deps;
     return (
@@ -259,17 +262,17 @@ export class CommitStream {
 
 const HOLD_NAME = "commit stream";
 
-/** A record of which it is not known yet whether its batch has committed. */
+/** A BATCH record whose batch may or may not have committed. */
 interface Candidate {
   readonly timestamp: Timestamp;
   readonly previousTs: Timestamp;
   readonly start: number;
   readonly end: number;
-  /** Copied only if it follows the commits that were found. */
+  /** A copy of the batch, if it directly follows the commits that were found so far. */
   readonly batch: Uint8Array | undefined;
 }
 
-/** Follows BATCH records by rules 2 and 3, and collects the commits behind a timestamp. */
+/** Follows BATCH records by rules 2 and 3, and collects the commits after a timestamp. */
 class ChainWalk {
   readonly commits: StampedBatch[] = [];
   readonly marks: Mark[] = [];
@@ -300,7 +303,7 @@ class ChainWalk {
     this.#candidate = { timestamp, previousTs, start, end, batch };
   }
 
-  /** The durable log has no further record. */
+  /** Call it after the last record that is read. */
   end(): void {
     if (!this.isOver && this.#candidate?.timestamp === this.#publishedTs)
       this.#commit(this.#candidate);

@@ -22,7 +22,7 @@ interface StreamOptions {
   readonly isReplicated: boolean;
 }
 
-/** Returns how this open keeps commits, or `undefined` if it keeps none. Call it under the store's lock. */
+/** Returns the settings, or `undefined` if no commits are kept. Call it under the store's lock. */
 export async function findStreamSettings(
   environment: Environment,
   { path, commitStream, readOnly, isReplicated }: StreamOptions,
@@ -54,7 +54,7 @@ export async function rememberStream(
   }
 }
 
-/** Removes the record. If that fails or is not durable, the next open only keeps more log than it needs. */
+/** Removes the file. If that fails or is not durable, the next open only keeps too much log. */
 export async function forgetStream({ disk }: Environment, path: string): Promise<void> {
   try {
     await disk.unlink(filePath(path));
@@ -63,7 +63,7 @@ export async function forgetStream({ disk }: Environment, path: string): Promise
   }
 }
 
-/** A damaged file leaves only the free disk space as the limit. */
+/** Returns `Infinity` for a damaged file, so that only the free disk space limits the log. */
 async function readHoldBytes({ disk }: Environment, path: string): Promise<number | undefined> {
   const bytes = await readFile(disk, filePath(path));
   if (bytes === undefined) return undefined;

@@ -13,12 +13,12 @@ import { type TurnBudget, assert, requireBytes, requireOneOf } from "@kvs/env/in
 import { txnError } from "./txn-error.ts";
 
 /**
- * A batch as bytes: encoded once, where it is made, and read by whoever applies it.
+ * The encoding of a batch. It is encoded once, and every store that applies it reads these bytes.
  *
  *   batch      = count (varint) mutation*
  *   mutation   = type (1) tree (varint) keyLength (varint) key [ valueLength (varint) value ]
  *
- * Types: 1 put (with a value), 2 delete (without). At most one mutation a key of a tree; the order
+ * Types: 1 put (with a value), 2 delete (without). Each key occurs at most once per tree. The order
  * is the caller's. Format: docs/formats/batch.md.
  */
 const MUTATION_PUT = 1;
@@ -32,7 +32,7 @@ export const VALUE_BYTES_MAX: number = 16 << 20;
 /** The maximum size of an encoded batch, in bytes. */
 export const BATCH_BYTES_MAX: number = 64 << 20;
 
-/** What a mutation mostly takes besides key and value. */
+/** The usual upper bound of a mutation's bytes besides its key and value. */
 const MUTATION_HEAD_BYTES = 8;
 
 /**
@@ -68,11 +68,11 @@ export function onePut(memory: ByteSlabs, key: Uint8Array, valueBytes: number): 
   return batch;
 }
 
-/** Mutations, and bytes of them, that are dealt with between two looks at the clock. */
+/** The most mutations, and bytes, to process between two checks of the turn's budget. */
 const SLICE_MUTATIONS = 2048;
 const SLICE_BYTES: number = 256 << 10;
 
-/** As `encodeBatch`, over as many turns as it takes: 100,000 mutations take a tenth of a second. */
+/** Like `encodeBatch`, but yields to the event loop: 100,000 mutations take about 100 ms. */
 export async function encodeBatchInTurns(
   mutations: readonly Mutation[],
   turns: TurnBudget,
@@ -126,7 +126,7 @@ export async function encodeDistinctInTurns(
 
 /** Free bytes before a batch that was encoded in turns. */
 const HEADROOM_BYTES = 64;
-/** Batches whose headroom is unused. An offset alone would not tell them from views of other people's memory. */
+/** The batches with unused headroom. A byte offset alone could belong to any other view. */
 const WITH_HEADROOM: WeakSet<Uint8Array> = new WeakSet();
 
 /**
@@ -141,7 +141,7 @@ export function takeHeadroom(batch: Uint8Array, headBytes: number): Uint8Array |
   return new Uint8Array(batch.buffer, batch.byteOffset - headBytes, headBytes + batch.length);
 }
 
-/** Any other type would be encoded as a delete, and a string as zeros. @throws {KvsError} `BAD_ARGUMENT`. */
+/** Rejects an unknown type, which would become a delete, and a string, which would become zeros. */
 export function requireMutation(mutation: Mutation): void {
   requireBytes("key", mutation.key);
   if (mutation.type === "put") requireBytes("value", mutation.value);
@@ -156,7 +156,7 @@ function append(writer: ByteWriter, mutation: Mutation): void {
   if (writer.position > BATCH_BYTES_MAX) throw batchTooLarge();
 }
 
-/** About what mutations take as a batch, and no more than a batch may. */
+/** Estimates the encoded size of mutations, up to `BATCH_BYTES_MAX`. */
 function estimateBytes(mutations: readonly Mutation[]): number {
   let bytes = 0;
   for (const mutation of mutations) {
@@ -224,7 +224,7 @@ function writeMutationHead(
   writer.varint(tree);
   writer.varint(key.length);
   const at = writer.claim(key.length);
-  copyBytes(writer.buffer, at, key, 0, key.length); // `set` would look at the key's buffer, which is in no cache
+  copyBytes(writer.buffer, at, key, 0, key.length); // `set` would cause a CPU cache miss
   if (value !== undefined) writer.varint(value.length);
 }
 
@@ -294,7 +294,7 @@ export class BatchReader {
     return true;
   }
 
-  /** Reads a put whose three varints have one byte each, without a call for each. False if the next mutation is another. */
+  /** Reads a put whose three varints have one byte each. Returns false for any other mutation. */
   #nextShort(): boolean {
     const { bytes } = this;
     const at = this.#reader.position;
@@ -356,7 +356,7 @@ function isKeyAfter({ bytes, keyFrom, keyTo }: BatchReader, from: number, to: nu
   return keyTo - keyFrom > to - from;
 }
 
-/** Undo of a batch relies on it that no key comes twice. */
+/** Rejects a batch in which a key occurs twice, because undo relies on distinct keys. */
 function requireDistinct(reader: BatchReader): void {
   const seen = new Set<string>();
   while (reader.next()) {
@@ -401,7 +401,7 @@ export function checkSizes(keyBytes: number, valueBytes: number): void {
   }
 }
 
-/** Whether the keys of one tree come in order, as a load's do, so that none comes twice. */
+/** Returns whether all keys belong to one tree and strictly ascend, so that none occurs twice. */
 function isAscending(mutations: readonly Mutation[]): boolean {
   for (let at = 1; at < mutations.length; at++) {
     const before = mutations[at - 1]!;
@@ -413,8 +413,8 @@ function isAscending(mutations: readonly Mutation[]): boolean {
 }
 
 /**
- * The mutations without those that a later one of the same key makes void. A few of them come in order:
- * neighbours in the tree are then changed one after the other, which is as fast as sorting is slow.
+ * Keeps only the last mutation of each key. Up to `SORTED_MAX` mutations are also sorted: changing
+ * neighbouring rows one after the other saves about as much time as the sort takes.
  */
 function lastOfEachKey(mutations: readonly Mutation[]): readonly Mutation[] {
   if (isAscending(mutations)) return mutations;
@@ -441,7 +441,7 @@ class LastMutations {
   readonly #seen = new Set<string>();
   readonly #kept: Mutation[] = [];
 
-  /** Adds those in [from, to), which come before all that were added. */
+  /** Adds the mutations in [from, to), which must precede all that were added so far. */
   addBefore(mutations: readonly Mutation[], from: number, to: number): void {
     for (let at = to - 1; at >= from; at--) {
       const mutation = mutations[at]!;
@@ -457,7 +457,7 @@ class LastMutations {
   }
 }
 
-/** A key of a tree as a string, for a Set. In one call: byte by byte it takes five times as long. */
+/** Returns a tree and key as a string for a Set. Byte by byte, it would take five times as long. */
 function keyAsString(tree: number, key: Uint8Array): string {
   return `${tree}/${String.fromCharCode.apply(undefined, key as unknown as number[])}`;
 }
@@ -489,23 +489,23 @@ export type Mutation =
 export const MAIN_TREE = 2;
 const MUTATION_TYPES: readonly Mutation["type"][] = ["put", "delete"];
 
-/** Key bytes that go into a number, above a mutation's place: together they are below 2^53. */
+/** The key bytes in a sort number. Together with the mutation's index, they stay below 2^53. */
 const HEAD_BYTES = 5;
-/** Mutations at most: places that fit a number, and about a millisecond. */
+/** The most mutations to sort. Their indexes fit a sort number, and they take about 1 ms. */
 export const SORTED_MAX: number = 2 ** 13;
-/** Fewer mutations with equal numbers are compared. */
+/** Fewer mutations with equal heads are sorted by comparing their keys. */
 const COMPARED_MAX = 16;
 
 const numbers = new Float64Array(SORTED_MAX);
-/** Numbers that are not negative have the order of their bits, which V8 compares without a call. */
+/** Non-negative floats sort like their bits, which V8 compares without a call. */
 const numberBits = new BigUint64Array(numbers.buffer);
 
 /**
- * Up to `SORTED_MAX` mutations by tree and key, without those that a later one of the same key makes void.
+ * Sorts up to `SORTED_MAX` mutations by tree and key, and keeps only the last one of each key.
  *
- * Those of one tree are sorted as numbers, made of the bytes that follow what all keys begin with: a third
- * of the time that comparing keys takes. Many with equal numbers, such as the entries of one index among those of
- * others, are sorted in the same way by their next bytes. Few are compared.
+ * Mutations of a single tree are sorted as numbers, in a third of the time that comparing keys
+ * takes. Each number holds a key's *head*: its first bytes after the common prefix. A large group
+ * with equal heads, such as the entries of one index, is sorted in the same way by its next bytes.
  */
 export function sortMutations(mutations: readonly Mutation[]): readonly Mutation[] {
   const sorted: Mutation[] = [];
@@ -532,7 +532,7 @@ export function sortMutations(mutations: readonly Mutation[]): readonly Mutation
   return sorted;
 }
 
-/** @param mayRecurse Whether they are at most half of those that are being sorted, which bounds the depth. */
+/** @param mayRecurse Whether the ties are at most half of the input, which bounds the depth. */
 function pushTies(sorted: Mutation[], ties: readonly Mutation[], mayRecurse: boolean): void {
   if (isAscending(ties)) for (const mutation of ties) sorted.push(mutation);
   else if (ties.length < COMPARED_MAX || !mayRecurse) pushByComparing(sorted, ties);
@@ -540,7 +540,7 @@ function pushTies(sorted: Mutation[], ties: readonly Mutation[], mayRecurse: boo
 }
 
 function pushByComparing(sorted: Mutation[], mutations: readonly Mutation[]): void {
-  const inOrder = mutations.toSorted(compareMutations); // of one key the last stays last
+  const inOrder = mutations.toSorted(compareMutations); // stable, so a key's last one stays last
   for (const [at, mutation] of inOrder.entries()) {
     const next = inOrder[at + 1];
     if (next === undefined || compareMutations(mutation, next) !== 0) sorted.push(mutation);
@@ -552,7 +552,7 @@ function compareMutations(a: Mutation, b: Mutation): number {
   return order !== 0 ? order : compareBytes(a.key, b.key);
 }
 
-/** Heads and places of the mutations as numbers, sorted; valid until the next call. */
+/** Returns sorted numbers, each with a mutation's head and index. Valid until the next call. */
 function orderByHead(mutations: readonly Mutation[], prefix: number): Float64Array {
   const order = numbers.subarray(0, mutations.length);
   for (let at = 0; at < order.length; at++) {
@@ -562,7 +562,6 @@ function orderByHead(mutations: readonly Mutation[], prefix: number): Float64Arr
   return order;
 }
 
-/** How many bytes all keys begin with. */
 function commonPrefix(mutations: readonly Mutation[], first: Uint8Array): number {
   let length = first.length;
   for (const { key } of mutations) {
@@ -573,7 +572,7 @@ function commonPrefix(mutations: readonly Mutation[], first: Uint8Array): number
   return length;
 }
 
-/** The bytes behind the prefix as one number; what is missing counts as zero. */
+/** Returns the `HEAD_BYTES` after the prefix as one number. Missing bytes count as zero. */
 function headOf(key: Uint8Array, prefix: number): number {
   let head = 0;
   for (let at = prefix; at < prefix + HEAD_BYTES; at++) {
@@ -588,27 +587,27 @@ function treeOf({ tree = MAIN_TREE }: Mutation): number {
 
 /** Shorter batches are cheap to copy into memory of their own. */
 const POOLED_BYTES_MIN = 4 << 10;
-/** Longer ones are rare, and what is kept for them would be much. */
+/** Longer batches are rare, and pooling their buffers would take too much memory. */
 const POOLED_BYTES_MAX: number = 128 << 10;
-/** What is kept in all: the batches of 64 callers with values of 16 KiB. */
+/** The size of the pool: enough for the batches of 64 callers with values of 16 KiB. */
 const POOL_BYTES_MAX: number = 2 << 20;
 
 /**
- * Memory of batches with long values, used again and again: getting fresh memory for each, and having it
- * collected, takes longer than the copy.
+ * A pool of buffers for batches with long values. Allocating and collecting a new buffer for each
+ * batch takes longer than copying the batch.
  */
 export class BatchMemory {
   readonly #copies: ByteSlabs;
-  /** Buffers that nobody uses, by the logarithm of their length. */
+  /** The unused buffers, by the base-2 logarithm of their length. */
   readonly #free: Map<number, Uint8Array[]> = new Map();
   #freeBytes = 0;
 
-  /** @param copies Makes the copies of all other batches. */
+  /** @param copies Allocates the batches that are too short or too long for the pool. */
   constructor(copies: ByteSlabs) {
     this.#copies = copies;
   }
 
-  /** Mutations as a batch. `writer` is scratch space. @throws {KvsError} as `encodeBatch`. */
+  /** Encodes like `encodeBatch`, but returns the batch. `writer` is scratch space. */
   encode(writer: ByteWriter, mutations: readonly Mutation[]): Uint8Array {
     const only = mutations.length === 1 ? mutations[0] : undefined;
     if (only?.type !== "put" || !isPooled(only.value.length)) {
@@ -642,7 +641,7 @@ export class BatchMemory {
     return (found ?? new Uint8Array(2 ** bits)).subarray(0, length);
   }
 
-  /** Takes back a copy that nobody reads any more. */
+  /** Returns a batch's buffer to the pool. The batch must no longer be in use. */
   giveBack(copy: Uint8Array): void {
     if (!isPooled(copy.length)) return;
     const buffer = new Uint8Array(copy.buffer);
@@ -660,7 +659,7 @@ function isPooled(length: number): boolean {
   return length >= POOLED_BYTES_MIN && length <= POOLED_BYTES_MAX;
 }
 
-/** The logarithm of the buffer that holds so many bytes. */
+/** Returns the base-2 logarithm of the smallest pooled buffer that holds `length` bytes. */
 function sizeClassOf(length: number): number {
   return 32 - Math.clz32(length - 1);
 }

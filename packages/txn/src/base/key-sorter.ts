@@ -1,6 +1,6 @@
-/** Fewer keys are sorted by insertion, which costs less than counting into all buckets. */
+/** Up to this many keys, an insertion sort costs less than counting into all buckets. */
 const INSERTION_KEYS_MAX = 16;
-/** One for each value of a byte, and before them one for keys that have ended. */
+/** Bucket 0 is for keys that have ended. Each value of a byte has one of the others. */
 const BUCKETS = 257;
 
 /**
@@ -23,7 +23,7 @@ export class KeySorter {
   /** The bucket of each key of the group that is being divided. */
   readonly #buckets: Uint16Array;
   readonly #counts = new Int32Array(BUCKETS);
-  /** The groups that are still to be sorted: of each its start and end in `order`, and the bytes that its keys share. */
+  /** The unsorted groups, as triples: start and end in `order`, and the common prefix's length. */
   readonly #groups: number[];
 
   /**
@@ -76,7 +76,7 @@ export class KeySorter {
     return leftEnd - at - (rightEnd - other);
   }
 
-  /** How many bytes all keys of a group begin with. Mostly the first few keys show that there are only `depth`. */
+  /** Returns the length of a group's common prefix. It stops early if that is only `depth`. */
   #sharedBytes(from: number, to: number, depth: number): number {
     const { order } = this;
     const bytes = this.#bytes;

@@ -1,47 +1,54 @@
 /**
- * The commit pipeline: the path of every write, from its call to its answer.
+ * The commit pipeline: the path of every write, from its call to its response.
  *
- * The idea is plain. A write locks its keys, works out its mutations, and appends them to the commit log as one batch.
- * It keeps the locks until readers see the batch, so nothing that it has read can change under it. The stages are the
- * same everywhere up to the log, and there they part:
+ * A write locks its keys, computes its mutations, and appends them to the commit log as one batch.
+ * It keeps the locks until readers see the batch, so nothing that it has read can change meanwhile.
+ * The stages are the same everywhere up to the commit log:
  *
  *   both:      order → lock → evaluate → encode → validate → propose → add changes
  *   embedded:  → apply → sync → publish → unlock
  *   cluster:   → replicate → apply → publish → unlock
  *
- *   order        An embedded store proposes writes in the order of their calls (write-order.ts). A cluster skips this,
- *                but there a transaction that writes a hot key first lets its readers commit (hot-keys.ts).
+ *   order        An embedded store proposes writes in call order (write-order.ts). A cluster does
+ *                not, but the writer of a hot key first lets its readers commit (hot-keys.ts).
  *   lock         The write takes exclusive locks on its keys.
- *   evaluate     An autocommit write reads its rows and returns mutations. A transaction has done so before its commit.
+ *   evaluate     An autocommit write (a write outside any transaction) reads its rows and returns
+ *                mutations. A transaction has done that before its commit.
  *   encode       The mutations become a batch. A long batch takes several turns of the event loop.
- *   validate     What the write has read without locks must be unchanged: catalogs, and the reads of a transaction.
- *   propose      The keys enter the conflict window, and the batch becomes a `Commit`.
- *   add changes  While the change log is on, it adds its rows to the batch. Then the commit log gets the batch.
- *   apply, sync  The store's own log changes the pages, and then syncs once for all batches of a turn (batch-queue.ts).
- *   replicate    Raft stores the batch on a majority, and then every node applies it (`RaftCommitLog` of the server).
- *   publish      Readers see the batch, and the conflict window learns its timestamp.
- *   unlock       The locks go to those who wait, and the caller gets the answer.
+ *   validate     What the write has read without locks must be unchanged: catalogs, such as a
+ *                collection's list of indexes, and the reads of a transaction.
+ *   propose      The keys enter the conflict window, the list of recent writes against which
+ *                transactions are validated. The batch becomes a `Commit`.
+ *   add changes  If the change log is on, it adds its rows. Then the commit log gets the batch.
+ *   apply, sync  The store changes its pages, and syncs its log once per turn (batch-queue.ts).
+ *   replicate    Raft stores the batch on a majority (`RaftCommitLog` of the server). Then every
+ *                node applies it (replicated-writes.ts).
+ *   publish      Readers see the batch, and its entry in the conflict window gets its timestamp.
+ *   unlock       The locks pass to the waiting writers, and the caller gets the response.
  *
  * Invariants:
  *
- * 1. A key is locked from before its writer reads it until its batch is published or has failed. Only an autocommit write
- *    that reads undecided rows may take the lock earlier (fast path B).
- * 2. Validation and proposal share one turn. Otherwise two transactions could each validate before the other's keys are
- *    in the conflict window, and both commit. Encoding may take many turns, which is why it comes first.
- * 3. Batches enter the conflict window, the change log and the commit log in the same order, that of their timestamps.
- * 4. No answer rests on what a crash can take back. A write without effect, such as a version mismatch, is answered
- *    only when the rows that it has read are durable.
- * 5. A batch whose outcome is unknown stays in the conflict window, because it may still take effect.
+ * 1. A key is locked from before its writer reads it until its batch is published or has failed.
+ *    Only an autocommit write on fast path B may take over the lock earlier.
+ * 2. Validation and proposal share one turn. Otherwise two transactions could each validate before
+ *    the other's keys are in the conflict window, and both commit. Encoding a long batch takes many
+ *    turns, so it comes first.
+ * 3. Batches enter the conflict window, the change log and the commit log in timestamp order.
+ * 4. No response depends on data that a crash can undo. A write without effect, such as a version
+ *    mismatch, responds only when the rows that it has read are durable.
+ * 5. A batch with an unknown outcome stays in the conflict window, since it may still take effect.
  *
- * Writes enter in four ways: `write` (autocommit), `commit` (a transaction), `prepare` with `commitBatch` (a prepared
- * transaction and its decision), and `writeBlind`. The plain case waits at every stage. Three fast paths wait less:
+ * This file has the plain case first (`write` and `commit`), then the stages in order, and then
+ * prepared transactions. It ends with three fast paths, which wait less than the plain case:
  *
- * A. At once. If nothing makes an autocommit write wait, it gets as far as the log within its call, and takes no queue
- *    position. Most writes do.
- * B. Following. Holding a lock until the sync would give a hot key one write for each round of the disks. So the next
- *    autocommit write takes the lock as soon as the batch has its position in the log, and reads the undecided rows.
- * C. Blind. A put that reads nothing goes straight to a replicated log while nobody could notice that it has no lock, and
- *    is answered before it is applied (blind-writes.ts). With 64 callers a server takes 1.4 times as many puts.
+ * A. At once. If nothing makes an autocommit write wait, it reaches the commit log within its call,
+ *    and takes no queue position. Most writes do.
+ * B. Following. Holding a lock until the sync would limit a key to one write per sync. So the next
+ *    autocommit write takes the lock as soon as the batch has its position in the log, and reads
+ *    the batch's rows before they are durable. It *follows* that batch, and depends on it.
+ * C. Blind. A put that reads nothing goes straight to a replicated log, as long as no other request
+ *    could notice that it has no lock. It responds before it is applied (blind-writes.ts). With 64
+ *    callers, a server then handles 1.4 times as many puts.
  */
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
 import {
@@ -107,13 +114,13 @@ import type {
   TransactionOwner,
 } from "./committing-transaction.ts";
 
-/** A longer batch is handed over as it was encoded, and not copied. */
+/** A longer batch keeps the encoder's buffer, which saves a copy. */
 const LONG_BATCH_BYTES: number = 1 << 20;
-/** Beyond this size, the reads of a prepared transaction are kept as a few ranges that hold them all. */
+/** Above this size, a prepared transaction's reads are stored as a few covering ranges. */
 const FOOTPRINT_BYTES_MAX: number = 1 << 20;
 
 export class CommitPipeline {
-  /** Writes that have begun and not ended. Whoever closes the store waits for them. */
+  /** The writes that have begun and not ended. Closing the store waits for them. */
   readonly inFlight: InFlightWrites = new InFlightWrites();
   /** See `Transactions.observeWrites`. */
   observers: readonly ((lockKeys: readonly string[]) => void)[] = [];
@@ -121,7 +128,7 @@ export class CommitPipeline {
   readonly #deps: CommitPipelineDependencies;
   readonly #turns: TurnBudget;
   readonly #encoder = new ByteWriter({ initialBytes: 4096 });
-  /** Up to this timestamp a crash may take back what is applied, though no writer waits for it any more. */
+  /** The newest timestamp of a batch with an unknown outcome; `Infinity` if it had none. */
   #inDoubtTs: Timestamp = 0;
   /** The age of the transaction that was validated last, or 0 if a batch was proposed since. */
   #validatedAge = 0;
@@ -155,9 +162,9 @@ export class CommitPipeline {
   }
 
   /**
-   * Takes an autocommit write that has asked for its locks through the other stages.
+   * Takes an autocommit write that has requested its locks through the remaining stages.
    *
-   * @param evaluating The result of its first evaluation, if that has begun.
+   * @param evaluating The result of the first evaluation, if fast path A has begun it.
    */
   async #finishWrite(
     write: AutocommitWrite,
@@ -206,9 +213,9 @@ export class CommitPipeline {
     const { owner, writes, queries } = committing;
     const { hotKeys } = this.#deps;
     const position = this.#positionFor(committing);
-    const isCounted = this.inFlight.begin(); // closing the store waits until it is proposed
+    const isCounted = this.inFlight.begin(); // closing the store waits for the proposal
     try {
-      // The readers would overtake it, which an embedded store does not allow.
+      // Only a cluster waits for readers: in an embedded store, they must not overtake the commit.
       const yielding = this.#deps.queue ? undefined : hotKeys.untilReadersCommit(committing);
       if (yielding !== undefined) await yielding;
       if (position !== undefined) await this.#lockInOrder(committing, position);
@@ -217,7 +224,7 @@ export class CommitPipeline {
       const long = committing.isLong ? await this.#encodeLong(committing) : undefined;
       if (queries !== undefined) await queries.testInTurns();
       this.#validate(committing);
-      // A short batch is encoded within this turn, and so only if it has no conflict.
+      // A short batch is encoded in this turn, so a conflict wastes no encoding.
       const batch = long ?? this.#encodeNow((writer) => writes.encode(writer));
       const history: Commit["history"] = () => writes.pastWrites();
       assert(this.#validatedAge === owner.age, "nothing comes between validation and proposal");
@@ -227,17 +234,17 @@ export class CommitPipeline {
       this.#leaveQueue(position);
       this.inFlight.end(isCounted);
     }
-    return await owner.decided; // takes two steps fewer than returning the promise
+    return await owner.decided; // two microtasks fewer than returning the promise
   }
 
   // Stage: order
 
-  /** Waits until the writes that were called earlier have asked for their locks. `undefined` if they have. */
+  /** Waits until earlier writes have requested their locks. Returns `undefined` if they have. */
   #order(position: QueuePosition): Promise<void> | undefined {
     return this.#deps.queue!.untilLocking(position);
   }
 
-  /** A transaction needs no position if the queue is empty, and nothing can make it wait before its proposal. */
+  /** Queues a transaction, unless the queue is empty and nothing can delay its proposal. */
   #positionFor(committing: CommittingTransaction): QueuePosition | undefined {
     const { queue } = this.#deps;
     if (queue === undefined || committing.isUnordered) return undefined;
@@ -246,7 +253,7 @@ export class CommitPipeline {
     return mayWait || !queue.isEmpty ? queue.come() : undefined;
   }
 
-  /** Waits until the writes that were called earlier are proposed. The caller clears `waitsForTurn` afterwards. */
+  /** Waits until earlier writes are proposed. The caller must then clear `waitsForTurn`. */
   #untilFirst(
     owner: AutocommitWrite | TransactionOwner,
     position: QueuePosition | undefined,
@@ -263,14 +270,14 @@ export class CommitPipeline {
 
   // Stage: lock
 
-  /** Asks for all locks of an autocommit write in one turn. `undefined` if it holds them now. */
+  /** Requests all locks of an autocommit write at once. Returns `undefined` if it holds them. */
   #lock(write: AutocommitWrite): Promise<void> | undefined {
     const locking = write.lock();
     if (write.position !== undefined) this.#deps.queue!.hasAsked(write.position);
     return locking;
   }
 
-  /** While the write waits for an open transaction, which may take any time, it lets later writes go first. */
+  /** Waits for locks. Later writes go first while an open transaction blocks this write. */
   async #untilLocked(write: AutocommitWrite, locking: Promise<void>): Promise<void> {
     const { locks, queue } = this.#deps;
     const { position } = write;
@@ -282,7 +289,10 @@ export class CommitPipeline {
     queue!.comeBack(position);
   }
 
-  /** A transaction locks in order too, or it would overtake a write whose keys are still being looked for. */
+  /**
+   * Locks a transaction's writes in call order, and waits until the transaction is first in the
+   * queue. Otherwise it would overtake an earlier write that is still looking up its keys.
+   */
   async #lockInOrder(committing: CommittingTransaction, position: QueuePosition): Promise<void> {
     const { owner, locksAtCommit } = committing;
     const queue = this.#deps.queue!;
@@ -299,7 +309,7 @@ export class CommitPipeline {
     owner.waitsForTurn = false;
   }
 
-  /** Asks for all locks that a transaction lacks in one turn, so that two commits never wait for each other in a circle. */
+  /** Requests a transaction's missing locks in one turn, so that two commits cannot deadlock. */
   async #lockWrites(committing: CommittingTransaction, onWait?: () => void): Promise<void> {
     const { locks, callSite: site } = this.#deps;
     const { owner, writes, unchecked } = committing;
@@ -321,10 +331,13 @@ export class CommitPipeline {
     await Promise.all(waits);
   }
 
-  /** Locks one key for a transaction. A pessimistic one calls this as it writes. `undefined` if it holds the lock now. */
+  /**
+   * Locks one key for a transaction. A pessimistic transaction calls this for each write. Returns
+   * `undefined` if the transaction holds the lock now.
+   */
   lockFor(owner: TransactionOwner, key: string): Promise<void> | undefined {
     const { locks, callSite } = this.#deps;
-    // Only a deadlock names the site, and a transaction without locks causes none.
+    // Only deadlock errors show the call site, and a transaction without locks causes none.
     const site = owner.heldKeys && callSite;
     const timeoutMs = owner.options.lockTimeoutMs;
     return locks.acquire({ owner, key, timeoutMs, retriesOnTimeout: owner.isAutocommit, site });
@@ -333,9 +346,8 @@ export class CommitPipeline {
   // Stage: evaluate
 
   /**
-   * Completes the evaluation of an autocommit write, encodes it, and waits until it is the first of the queue.
-   *
-   * @returns `undefined` if it has to be evaluated again.
+   * Finishes evaluating an autocommit write, encodes it, and waits until it is first in the queue.
+   * Returns `undefined` if the write must be evaluated again.
    */
   async #evaluate(
     write: AutocommitWrite,
@@ -356,21 +368,21 @@ export class CommitPipeline {
     return { batch, catalog };
   }
 
-  /** All mutations of an evaluation. `undefined` if secondary writes are missing, or its catalog has changed. */
+  /** Returns the mutations, unless secondary writes are missing or the catalog has changed. */
   #mutationsOf(write: AutocommitWrite, result: Evaluation): readonly Mutation[] | undefined {
     write.history = undefined;
     if (!("catalog" in result)) return result;
     const { catalog, mutations, secondary } = result;
-    // A batch is sorted by key and has no notes, so the change log gets the documents as they were evaluated.
+    // The change log needs the original mutations, because a batch loses their order and notes.
     if (this.#deps.changes?.isOn === true) write.history = result.history ?? (() => mutations);
     return secondary === undefined && catalog.isCurrent ? mutations : undefined;
   }
 
   /**
-   * Locks the secondary keys of a write once the writes before it are proposed. Of two writes that want one key of a
-   * unique index, the earlier one therefore gets it.
+   * Locks a write's secondary keys, such as index entries, once all earlier writes are proposed. So
+   * if two writes want the same key of a unique index, the earlier write gets it.
    *
-   * @returns All its mutations; `undefined` if it has to be evaluated again.
+   * @returns All mutations of the write, or `undefined` if it must be evaluated again.
    */
   async #addSecondary(
     write: AutocommitWrite,
@@ -425,8 +437,8 @@ export class CommitPipeline {
   }
 
   /**
-   * Encodes a long transaction, and validates its writes on the way. They are locked, so a write that has no conflict
-   * now gets none later. That does not hold for its reads, which `#validate` checks.
+   * Encodes a long transaction, after checking its written keys for conflicts. These keys are
+   * locked, so they cannot get a conflict later. Its reads can, and `#validate` checks them.
    */
   async #encodeLong(committing: CommittingTransaction): Promise<Uint8Array> {
     const { window, conflict } = this.#deps;
@@ -442,7 +454,10 @@ export class CommitPipeline {
     return writes.encodeInTurns(this.#turns);
   }
 
-  /** Long writes are copied on their way to the log. Waits for memory for that, unless others wait for the locks. */
+  /**
+   * Runs `body` with memory reserved for the copies that a large batch needs on its way to the log.
+   * The commit does not wait for that memory while other writers wait for its locks.
+   */
   #withMemory<T>(committing: CommittingTransaction, body: () => Promise<T>): Promise<T> {
     if (!committing.holdsMemory) return body();
     return this.#deps.writeMemory!.commit(committing.owner, committing.writes.sizeBytes, body);
@@ -460,7 +475,7 @@ export class CommitPipeline {
     return encoded !== undefined && encoded.catalog?.isCurrent !== false;
   }
 
-  /** @throws {KvsError} `TXN_CONFLICT` if others have written what the transaction depends on since its snapshot. */
+  /** @throws {KvsError} `TXN_CONFLICT` if data that the transaction depends on has changed. */
   #validate(committing: CommittingTransaction): void {
     const { window, conflict } = this.#deps;
     const { owner, reads, queries, catalogs } = committing;
@@ -489,7 +504,11 @@ export class CommitPipeline {
     return decided;
   }
 
-  /** Makes the commit, whose listener leads to the remaining stages. Resolves when the last of them is over. */
+  /**
+   * Enters the batch in the conflict window, and passes it on as a `Commit`. The commit log then
+   * works on its own, and reports to the commit's listener. The promise settles after the stage
+   * `publish`, and for an autocommit write after `unlock`. A transaction unlocks in `commit`.
+   */
   #propose({ batch, keys, number, owner, history }: Proposal): Promise<Timestamp> {
     assert(owner?.isDecided !== true, "a write is proposed before it releases its locks");
     this.#validatedAge = 0;
@@ -533,7 +552,7 @@ export class CommitPipeline {
     else log.append(commit);
   }
 
-  // Stages: apply and sync, or replicate and apply. The log does the work, and its early news starts fast path B.
+  // Stages: apply and sync, or replicate and apply. The commit log runs them: see commit-log.ts.
 
   // Stage: publish
 
@@ -542,18 +561,18 @@ export class CommitPipeline {
     for (const observer of this.observers) observer(entry.lockKeys);
   }
 
-  /** Invariant 5. */
+  /** Removes a failed batch from the conflict window, unless it may take effect (invariant 5). */
   #fail(entry: WindowEntry, error: unknown): void {
     const { window, source } = this.#deps;
     if (!isKvsError(error) || error.outcome === "none") return window.remove(entry);
-    const { version } = error.details; // if the batch still takes effect, then under this timestamp
+    const { version } = error.details; // the batch's timestamp, if it still takes effect
     const isKnown = typeof version === "number";
     window.settle(entry, isKnown ? version : source.publishedTs);
     this.#inDoubtTs = Math.max(this.#inDoubtTs, isKnown ? version : Infinity);
     for (const observer of this.observers) observer(entry.lockKeys);
   }
 
-  /** Whether a batch may be applied whose writer was told that nobody knows whether it is durable. */
+  /** Whether a batch with an unknown outcome may be applied, but not yet durable. */
   get isInDoubt(): boolean {
     return this.#deps.source.publishedTs < this.#inDoubtTs;
   }
@@ -569,7 +588,7 @@ export class CommitPipeline {
     this.#deps.onEnded();
   }
 
-  /** Ends an autocommit write that has nothing to commit, or has thrown. Its answer waits as invariant 4 says. */
+  /** Ends an autocommit write that has no mutations or has thrown. See invariant 4. */
   #endWithoutEffect(write: AutocommitWrite, error?: unknown): Promise<undefined> {
     const durable = this.#untilDurable(write);
     write.passOver(error);
@@ -599,8 +618,9 @@ export class CommitPipeline {
   // Prepared transactions
 
   /**
-   * Prepares a transaction: proposes a row that holds its batch, in place of that batch. The locks stay, and so does
-   * `preparation.pinned`, also after a failure. `PreparedTransactions` takes both over.
+   * Prepares a transaction: proposes a row that contains its batch, instead of the batch itself.
+   * Its locks and `preparation.pinned` remain, even after a failure. `PreparedTransactions` takes
+   * over both.
    */
   prepare(committing: CommittingTransaction, preparation: Preparation): Promise<Timestamp> {
     const { window, clock } = this.#deps;
@@ -608,10 +628,10 @@ export class CommitPipeline {
     return this.#whenValidated(committing, async (long) => {
       const keys = committing.writes.writtenKeys();
       const reads = this.#guardReads(committing, keys);
-      const batch = long?.slice() ?? committing.writes.toBatch(); // kept for long, so without spare bytes
+      const batch = long?.slice() ?? committing.writes.toBatch(); // long-lived, so no spare bytes
       const preparedAtMs = Math.max(clock.wallMs(), 0);
       const row = { state: "prepared", preparedAtMs, coordinator, reads, batch } as const;
-      // Guards and pins keep the validation true, so the rest may take several turns in spite of invariant 2.
+      // Guards and pins keep the validation true, so invariant 2 does not bind the rest.
       window.pin(keys.lockKeys, keys.lockKeySet);
       preparation.pinned = { keys, row };
       if (long !== undefined) await this.#turns.wait();
@@ -622,7 +642,7 @@ export class CommitPipeline {
     });
   }
 
-  /** Locks and validates a transaction for its prepare, without a queue position, and calls `next` in the turn of the validation. */
+  /** Locks and validates a transaction outside the queue, and calls `next` in the same turn. */
   async #whenValidated<T>(
     committing: CommittingTransaction,
     next: (long: Uint8Array | undefined) => Promise<T>,
@@ -637,7 +657,7 @@ export class CommitPipeline {
     });
   }
 
-  /** Keeps others from writing what a transaction that is being prepared has read or locked. Returns these keys. */
+  /** Blocks writes to the keys that the transaction has only read or locked, and returns them. */
   #guardReads({ owner, reads, queries }: CommittingTransaction, keys: WrittenKeys): Footprint {
     const { locks } = this.#deps;
     queries?.addTo(reads!); // filters are not stored, so plain ranges are guarded
@@ -652,7 +672,7 @@ export class CommitPipeline {
     return footprint;
   }
 
-  /** Commits a batch that needs no validation, such as the decision of a prepared transaction. Its caller has the locks. */
+  /** Commits a batch without validation, such as a decision. The caller holds any locks. */
   commitBatch(
     encode: (writer: ByteWriter) => void,
     keys: WrittenKeys = NO_KEYS,
@@ -662,7 +682,7 @@ export class CommitPipeline {
 
   // Fast path A: at once
 
-  /** Fast path A. The write has nobody before it, and joins the plain path at the first stage that makes it wait. */
+  /** Runs the stages synchronously, and joins the plain path at the first one that must wait. */
   #writeAtOnce(
     write: AutocommitWrite,
     evaluate: Evaluator,
@@ -690,7 +710,7 @@ export class CommitPipeline {
 
   // Fast path B: following
 
-  /** A local log has applied the batch, and will sync it. Autocommit writes can read it from the store. */
+  /** Passes the owner's locks to waiting autocommit writes, which can now read its rows. */
   #allowFollowing(owner: AutocommitWrite | TransactionOwner): void {
     if (!this.#deps.shortcuts["commit-following"].isOn) return;
     owner.canBeFollowed = true;
@@ -698,9 +718,10 @@ export class CommitPipeline {
   }
 
   /**
-   * A replicated log has begun to replicate the batch. The store does not have it yet, so the next writers read it from
-   * `ProposedRows`, which would take too long for a large write. Nobody follows a write that has itself followed a refused
-   * one: the refusal would pass from write to write for as long as anybody waits for the key.
+   * Lets the next writers follow a write that is still being replicated. The store does not have
+   * its batch yet, so they read it from `ProposedRows`, which would be too slow for a large write.
+   * A write that followed a refused write cannot be followed: the refusal would pass from write to
+   * write for as long as any of them waits for the key.
    */
   #allowFollowingProposed(write: AutocommitWrite, version: Timestamp): void {
     if (!write.mayLead || write.written.lockKeys.length > TURN_KEYS_MAX) return;
@@ -711,7 +732,7 @@ export class CommitPipeline {
 
   // Fast path C: blind writes
 
-  /** Fast path C: see `Transactions.writeBlind`. The write skips all stages before the log, and ends in `endBlind`. */
+  /** Appends a put directly to the log: see `Transactions.writeBlind`. It ends in `endBlind`. */
   writeBlind(
     key: Uint8Array,
     batch: Uint8Array,
@@ -720,7 +741,7 @@ export class CommitPipeline {
   ): Promise<Timestamp> | undefined {
     const { log, changes, locks, isUnobserved, shortcuts } = this.#deps;
     const shortcut = shortcuts["blind-put"];
-    // The change log reads the value before each write, so the writes of a key must wait for each other.
+    // The change log reads each write's old value, so writes of one key must wait for each other.
     if (log.appliesBeforeSync || changes?.takesCommits === true) return undefined;
     if (!shortcut.isOn || !log.acceptsBlind(batch, number) || !isUnobserved()) return undefined;
     if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;
@@ -733,17 +754,17 @@ export class CommitPipeline {
     return listener.answer;
   }
 
-  /** Whether a blind write may be answered before it is applied. An open transaction could read past it. */
+  /** Whether a blind write may respond before it is applied. An open transaction could miss it. */
   get mayAnswerEarly(): boolean {
     return this.#deps.isUnobserved();
   }
 
-  /** Gives the blind writes in flight the locks and the entries in the conflict window that they have skipped. */
+  /** Gives the blind writes in flight the locks and conflict window entries that they skipped. */
   lockBlindWrites(): void {
     this.blindWrites.lockAll();
   }
 
-  /** Publishes and unlocks a blind write, or fails it if it has no version. Mostly it has neither entry nor lock. */
+  /** Publishes a blind write, or fails it if it has no version. Most have no lock or entry. */
   endBlind(write: BlindWrite, version: Timestamp | undefined, error?: unknown): void {
     assert(!write.isEnded, "a commit is published or fails exactly once");
     if (version === undefined) {
@@ -763,7 +784,7 @@ export interface CommitPipelineDependencies {
   readonly source: { readonly publishedTs: Timestamp };
   readonly log: CommitLog;
   readonly changes: ChangeStage | undefined;
-  /** Keeps the order of the calls. `undefined` above a replicated log. */
+  /** Keeps writes in call order. `undefined` above a replicated log. */
   readonly queue: WriteOrder | undefined;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
@@ -785,7 +806,7 @@ export interface CommitPipelineDependencies {
   readonly onEnded: () => void;
 }
 
-/** An autocommit write that is ready for validation. It has no batch if it has nothing to commit. */
+/** An autocommit write that is ready for validation. Without mutations, it has no batch. */
 interface EncodedWrite {
   readonly batch?: Uint8Array;
   readonly catalog?: CatalogDependency | undefined;
@@ -793,12 +814,12 @@ interface EncodedWrite {
 
 interface Proposal extends Pick<Commit, "batch" | "keys"> {
   readonly number?: WriteNumber | undefined;
-  /** The holder of the locks, if others may follow it. */
+  /** The holder of the batch's locks, if other writes may follow it (fast path B). */
   readonly owner?: AutocommitWrite | TransactionOwner;
   readonly history?: Commit["history"];
 }
 
-/** A write that has read anything is answered only when it is published. */
+/** Only a blind write responds before it is published. */
 function neverRespondsEarly(): boolean {
   return false;
 }

@@ -2,10 +2,10 @@ import type { Span } from "@kvs/env";
 import type { Commit } from "../store/commit-log.ts";
 
 /**
- * The same commit with the span `kvs.commit`, which lasts from the proposal to the answer. A local log applies a batch
- * and then syncs it with others, so the rest of that time is `kvs.sync`. A replicated log adds its own spans.
+ * Adds the span `kvs.commit`, which lasts from the proposal to the response. With a local log, its
+ * child `kvs.sync` begins once the batch is applied. A replicated log adds its own spans.
  *
- * @param request The span of the request that commits; `undefined` if it is not traced.
+ * @param request The span of the request that commits, or `undefined` if it is not traced.
  */
 export function withSpans(commit: Commit, request: Span | undefined): Commit {
   const span = request?.child("kvs.commit", { "kvs.commit.bytes": commit.batch.length });

@@ -4,12 +4,12 @@ import { RECORD_PADDING } from "./engine-record.ts";
 import { preferredSegmentBytes } from "./space-reservation.ts";
 
 /**
- * If the log's segments are longer than suits the data, fills the current one with padding and goes on in shorter ones. The next
- * checkpoint can then drop the long segment.
+ * If the log's segments are too long for the amount of data, fills the current one with padding and
+ * continues with shorter ones. The next checkpoint can then drop the long segment.
  *
- * @param mustEnd Asked before each record of padding.
+ * @param mustEnd Called before each padding record. If it returns true, the padding stops.
  * @returns Whether the segments were too long.
- * @throws {KvsError} as `Wal.shortenSegments`.
+ * @throws {KvsError} The errors of `Wal.shortenSegments`.
  */
 export async function padLongSegment(
   environment: Environment,

@@ -3,15 +3,15 @@ import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal/internal";
 import { type MutationGuard } from "./mutation-guard.ts";
 import { type Publisher } from "./publisher.ts";
 
-/** What a replicated store applied is on its disk after so long: a start applies the rest again. */
+/** A replicated store syncs after this delay. After a crash, it applies later batches again. */
 const REPLICATED_DELAY_MS = 500;
-/** Or after so much: well before batches have to wait for room in memory. */
+/** It syncs earlier if this much is buffered, well before batches must wait for buffer space. */
 const REPLICATED_BYTES: number = BUFFERED_BYTES_MAX >> 2;
-/** Log of an unfinished batch that is worth a write. For less, the batch would mostly wait for two writes at its end. */
+/** The least log of an unfinished batch to sync. With less, it would often wait for two writes. */
 const SLICES_BYTES_MIN: number = 256 << 10;
-/** Pause before a log that found the disk full is asked to go on. */
+/** The delay between attempts to sync while the disk is full. */
 const RETRY_DELAY_MS = 100;
-/** Tries after which those who wait are told that nobody knows: five seconds. */
+/** After this many retries (five seconds), waiting batches fail with an unknown outcome. */
 const IN_DOUBT_RETRIES = 50;
 
 export interface LogSyncDependencies {
@@ -19,24 +19,25 @@ export interface LogSyncDependencies {
   readonly wal: Wal;
   readonly guard: MutationGuard;
   readonly publisher: Publisher;
-  /** Nobody waits for the log, for what is in it is durable elsewhere. */
+  /** If true, no caller waits for a sync, because the batches are durable in another log. */
   readonly isReplicated: boolean;
-  /** Whether the event loop may stand still for a batch whose caller is the only one. */
+  /** Whether a sync may block the event loop while there is only one writer. */
   readonly mayBlock: boolean;
 }
 
 /**
- * Has what was appended made durable: once for all that one turn appended.
+ * Syncs the log once for all records that one turn has appended (group commit).
  *
- * A disk that is full when the log needs its next segment is not the end. What was appended waits in
- * memory, is tried again until there is space, and new batches are refused meanwhile. Any other
- * failure of a sync is final: nobody knows what the disk holds.
+ * If the disk is full when the log needs a new segment, the records wait in memory. The sync is
+ * retried until there is space, and new batches are refused meanwhile. Any other failure of a sync
+ * poisons the store, because the contents of the disk are then unknown.
  */
 export class LogSync {
   readonly #deps: LogSyncDependencies;
   #isScheduled = false;
-  /** Whether never more than one batch waited in the turn before, and how many did in this one. */
+  /** Whether at most one batch was waiting in the previous turn that synced. */
   #hadSingleWriter = false;
+  /** The largest number of batches that were waiting at once in this turn. */
   #pendingMax = 0;
   #delayTimer: Timer | undefined;
   #stall: KvsError | undefined;
@@ -52,12 +53,12 @@ export class LogSync {
     });
   }
 
-  /** Why the log cannot take more at the moment, if so (`WAL_DISK_FULL`). */
+  /** The error, such as `WAL_DISK_FULL`, while a sync is being retried. Otherwise `undefined`. */
   get stall(): KvsError | undefined {
     return this.#stall;
   }
 
-  /** Has everything made durable that was appended, and what this turn still appends. */
+  /** Schedules a sync for the end of this turn, or in a replicated store usually for later. */
   request(): void {
     const { wal, publisher, isReplicated } = this.#deps;
     if (isReplicated && wal.bufferedBytes < REPLICATED_BYTES) {
@@ -77,20 +78,20 @@ export class LogSync {
     });
   }
 
-  /** As `request`, between two slices of a batch, for which nobody waits yet. */
+  /** Like `request`, between two slices of a batch. It does nothing if little is buffered. */
   requestBetweenSlices(): void {
     if (this.#deps.wal.bufferedBytes >= SLICES_BYTES_MIN) this.request();
   }
 
-  /** Whether one caller asks for one batch after the other: a single first one may be of many. */
+  /** Whether there is a single writer. One turn is no proof: its batch may be the first of many. */
   #mayBlock(): boolean {
     const { mayBlock, publisher } = this.#deps;
-    // While a long batch is still applied nobody waits yet: the disk works beside it.
+    // A long batch has no waiter until it is applied, so its log is written in the background.
     const isWaitedFor = publisher.pendingCount === 1;
     return mayBlock && isWaitedFor && this.#hadSingleWriter && this.#pendingMax <= 1;
   }
 
-  /** Tries no more. */
+  /** Cancels the delayed sync and the retries. */
   stop(): void {
     this.#isStopped = true;
     this.#retryTimer?.cancel();
@@ -131,6 +132,6 @@ export class LogSync {
       this.#retries++;
       this.#sync();
     });
-    if (this.#retries >= IN_DOUBT_RETRIES) this.#retryTimer.keepProcess?.(false); // nobody waits any more
+    if (this.#retries >= IN_DOUBT_RETRIES) this.#retryTimer.keepProcess?.(false); // no waiter is left
   }
 }

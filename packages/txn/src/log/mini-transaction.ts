@@ -50,47 +50,48 @@ export interface MiniTransactionDependencies {
 }
 
 /**
- * Changes pages and logs the change, as one record that is redone whole or not at all.
+ * Changes pages, and logs the change as one record, which is redone completely or not at all. One
+ * object serves all mini-transactions, one after the other. Each has three phases:
  *
- * 1. Gather: pages are fetched and picked; nothing changes. `startAttempt` gives back what an
- *    attempt that missed a page had picked.
- * 2. Mutate: each op is encoded into the record and executed from there.
- * 3. End: the record goes to the log, the changed pages get its LSN.
+ * 1. Gather: pages are fetched, and free pages are picked. Nothing changes yet. `startAttempt`
+ *    releases the pages that were picked by an attempt that ended in a page miss.
+ * 2. Mutate, from `begin`: each page operation is encoded into the record, and executed from there.
+ * 3. End: the record is appended to the log, and the changed pages get its LSN.
  *
- * A page that was not changed since the latest checkpoint began is logged as an image instead of its
- * ops: the disk may hold it torn, and redo begins there. Source: Gray & Reuter (1993), §10.4; the
- * same as PostgreSQL's full-page writes.
+ * A page's first change since the latest checkpoint began is logged as an image of the page,
+ * because the copy on disk may be torn. Source: Gray & Reuter (1993), §10.4; the same as
+ * PostgreSQL's full-page writes.
  *
- * Rows of a batch may share a mini-transaction: with `owner.joinsRows`, the end of one row is not that of
- * the record. What follows them, or a miss, ends it: call `closeRows` for every error between two rows.
- *
- * One object serves all mini-transactions, one after the other.
+ * With `owner.joinsRows`, consecutive rows of a batch share a record, which stays open after `end`.
+ * Call `closeRows` after the last row, and after any error or page miss between two rows.
  */
 export class MiniTransaction extends ManyFields implements PlacingWriter {
   readonly ops: ByteWriter = new ByteWriter({ initialBytes: 8192 });
   readonly runPagesMax: number;
-  /** Its fields may be set between two mini-transactions. */
+  /** The batch and row that the next record belongs to. Callers set it between two rows. */
   readonly owner: MiniOwner = new MiniOwner();
-  /** What undo needs of a bulk insert: the `rows` of engine-record.ts. Write it before `begin`. */
+  /** The keys of a bulk insert for undo, as `rows` in engine-record.ts. Write it before `begin`. */
   readonly bulkKeys: ByteWriter = new ByteWriter();
   /** LSN of the latest checkpoint that has begun. */
   checkpointLsn = 0;
-  /** LSN of the latest record that freed pages: what they held is not written any more. */
+  /** LSN of the latest record that freed pages. Their cached changes never reach the disk. */
   freedLsn = 0;
   readonly #pager: Pager;
   readonly #wal: Wal;
   readonly #guard: MutationGuard;
   readonly #pageOps = new PageOps();
   readonly #view = new PageView();
+  /** The free pages that this attempt has taken. `begin` marks them as used in the bitmap. */
   readonly #picked: Extent<PageId>[] = [];
   readonly #freed: Extent<PageId>[] = [];
+  /** The pages that this record changes by operations. `#images` has those that it logs whole. */
   readonly #changed: Frame[] = [];
   readonly #images: Frame[] = [];
   readonly #rows: JoinedRows;
   #newFrames = 0;
   #opStart = 0;
   #isInBatch = false;
-  /** Where the batch's first and latest record begin. */
+  /** The log positions of the current batch's first and latest record, or `NO_START`. */
   #firstStart = NO_START;
   #lastStart = NO_START;
 
@@ -122,8 +123,8 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   }
 
   /**
-   * From here to `endBatch`, changes take this batch back: they are compensations. It stays active,
-   * so that checkpoints that begin meanwhile name it and keep its log.
+   * From here to `endBatch`, changes undo this batch, and are logged as compensations. The batch
+   * stays active, so that a checkpoint that begins meanwhile lists it and keeps its log.
    */
   beginUndo(batch: ActiveBatch): void {
     const { owner } = this;
@@ -154,19 +155,19 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     this.#lastStart = NO_START;
   }
 
-  /** Where the latest record of the batch under way begins, `NO_START` if it has none yet. */
+  /** The log position of the current batch's latest record, or `NO_START` if it has none. */
   get lastBatchStart(): number {
     return this.#lastStart;
   }
 
-  /** The batch under way, applied or taken back, if it has records in the log. */
+  /** Returns the batch that is being applied or undone, if it has records in the log. */
   active(): ActiveBatch | undefined {
     if (this.#lastStart === NO_START) return undefined;
     const { timestamp } = this.owner;
     return { timestamp, firstStart: this.#firstStart, lastStart: this.#lastStart };
   }
 
-  /** Gives back what an attempt picked that did not come to `begin`. Call it before each attempt. */
+  /** Releases the pages of an attempt that did not reach `begin`. Call it before each attempt. */
   startAttempt(): void {
     assert(this.#isGathering, "an attempt begins before anything changes");
     if (this.#picked.length > 0) {
@@ -208,7 +209,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     this.adopt(extent);
   }
 
-  /** As `allocateRun`, of free pages whose content is durable in the file: only their bits are logged. */
+  /** Allocates free pages whose content is already durable. Only their bitmap bits are logged. */
   adopt(extent: Extent<PageId>): void {
     this.#pick(this.#pager.space.takeAt(extent));
   }
@@ -233,7 +234,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     const { failure } = this.#wal;
     if (failure !== undefined) this.#guard.poison(failure);
     this.#guard.requireSound();
-    this.#pager.requireFrames(this.#newFrames); // the last thing that may be missing
+    this.#pager.requireFrames(this.#newFrames); // the last possible page miss
     this.#guard.enter();
     assert(this.#changed.length + this.#images.length === 0, "the one before has ended");
     this.ops.reset();
@@ -256,11 +257,11 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     this.#pager.point(frame, view);
     this.#pageOps.apply(view, this.ops.buffer, this.#opStart);
     if (this.#images.includes(frame) || this.#needsImage(view)) {
-      this.ops.truncate(this.#opStart); // its image will say it
+      this.ops.truncate(this.#opStart); // the image will include this change
       this.image(frame);
     } else {
       this.#opStart = this.ops.position;
-      this.#changed.push(frame); // perhaps twice, which costs less than looking
+      this.#changed.push(frame); // a duplicate costs less than searching for it
     }
   }
 
@@ -295,10 +296,10 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   }
 
   /**
-   * Ends the record of rows that were joined, if there is one. Does nothing inside a row.
+   * Appends the open record of joined rows, and returns true. Returns false if there is no such
+   * record, or if a row is half inserted.
    *
-   * @param isLast Whether the batch has no more rows: the record commits it then.
-   * @returns Whether there was one.
+   * @param isLast Whether the batch has no more rows, so that this record commits it.
    */
   closeRows(isLast: boolean = false): boolean {
     if (this.#rows.count === 0 || this.#rows.isInside) return false;
@@ -320,7 +321,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   #append(kind: number, record: ByteWriter): void {
     const lsn = toPageLsn(this.#wal.append(kind, record.buffer, record.position));
     if (this.#isInBatch && !this.owner.isRun) this.#noteStart(this.#wal.lastStart);
-    // Setting the length of a list is a call out of the engine, and gives up its memory.
+    // Setting an array's length is a call into V8's runtime, and frees the array's memory.
     while (this.#images.length > 0) this.#pager.dirtied(this.#images.pop()!, lsn);
     while (this.#changed.length > 0) this.#pager.dirtied(this.#changed.pop()!, lsn);
     if (this.#freed.length > 0) this.#releaseFreed(lsn);
@@ -362,7 +363,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     }
   }
 
-  /** Marks picked pages as used; the first of a region makes its bitmap page. */
+  /** Marks picked pages as used. The first extent of a region creates the region's bitmap page. */
   #markUsed(extent: Extent<PageId>): void {
     const id = bitmapPageOf(extent.first);
     const { space } = this.#pager;
@@ -411,20 +412,20 @@ const UNDO_NUMBERS: Readonly<Record<UndoKind, number>> = {
   none: UNDO_NONE,
 };
 
-/** On whose behalf pages change: what a record says besides its ops. */
+/** The batch and row on whose behalf pages change. A record's header is written from this. */
 class MiniOwner {
-  /** The batch, or 0 for upkeep that belongs to none. */
+  /** The batch's timestamp, or 0 for maintenance that belongs to no batch. */
   timestamp: Timestamp = 0;
-  /** In a compensation, where undo goes on. */
+  /** In a compensation, the log position of the next record to undo. */
   previousStart: number = NO_START;
-  /** Whether this one record is the whole batch, so that it needs no undo and no COMMIT. */
+  /** Whether this record commits the batch, and so needs no undo data and no COMMIT record. */
   isWhole = false;
   isCompensation = false;
-  /** Whether rows that follow each other go into one record: then `closeRows` ends it. */
+  /** Whether consecutive rows share one record, which `closeRows` ends. */
   joinsRows = false;
   /** Whether each row is a batch of its own, so that every record commits. */
   isRun = false;
-  /** The row under way: what undo removes. */
+  /** The current row, which undo would remove. Its key is the range [keyFrom, keyTo) of `key`. */
   tree = 0;
   key: Uint8Array = NO_KEY;
   keyFrom = 0;
@@ -434,25 +435,23 @@ class MiniOwner {
 const NO_KEY: Uint8Array = new Uint8Array(0);
 
 /**
- * Rows of one record: more would save little, and a batch that is taken back reads whole records.
- *
- * One record for a whole batch would also need all of its leaves in memory at once, each with room for its rows.
+ * The most rows in one record. More would save little, and undo reads whole records. One record for
+ * a whole batch would also need all of its leaves in memory, each with room for its rows.
  */
 const ROWS_MAX = 32;
-/** Each row may change a page: so large a part of the cache may wait for one record. */
+/** Each row may change a page. The pages of an open record take at most 1/4 of the cache. */
 const FRAMES_DIVISOR = 4;
 
 /**
- * Rows of one batch that go into the log as one record, as one mini-transaction: what a record costs,
- * its head and its checksum, is then paid once. Here are the keys that undo needs, until the record is
- * complete and it is known whether it commits.
+ * Consecutive rows that share one log record, and so one header and checksum. Their keys are
+ * collected here for undo, because a record needs them only if it turns out not to commit.
  */
 class JoinedRows {
-  /** Rows of the record under way; 0 if there is none. */
+  /** The number of rows in the open record, or 0 if no record is open. */
   count = 0;
-  /** Whether one of them is being inserted. */
+  /** Whether a row is half inserted. */
   isInside = false;
-  /** Of the latest row. In a run the owner has that of the next by the time the record ends. */
+  /** The latest row's timestamp. In a run, the owner may already have the next row's. */
   #timestamp: Timestamp = 0;
   readonly #countMax: number;
   readonly #keys = new ByteWriter();
@@ -466,7 +465,6 @@ class JoinedRows {
     return this.count >= this.#countMax;
   }
 
-  /** Adds the owner's row. */
   add(owner: MiniOwner): void {
     if (this.count === 0) this.#keys.reset();
     if (!owner.isRun) writeRowKey(this.#keys, owner);
@@ -475,7 +473,7 @@ class JoinedRows {
     this.isInside = true;
   }
 
-  /** Ends the record: its bytes, valid until the next. */
+  /** Ends the record, and returns its bytes, which are valid until the next call. */
   finish(owner: MiniOwner, previousStart: number, ops: ByteWriter): ByteWriter {
     const record = this.#record;
     record.reset();
@@ -493,7 +491,6 @@ class JoinedRows {
   }
 }
 
-/** What undo needs to remove the owner's row. */
 function writeRowKey(writer: ByteWriter, owner: MiniOwner): void {
   const { tree, key, keyFrom, keyTo } = owner;
   const length = keyTo - keyFrom;
@@ -511,10 +508,10 @@ export interface MiniRunner {
 }
 
 /**
- * Runs a step of at most one mini-transaction, again after each page that it misses. Whoever calls it
- * has the turn among the batches.
+ * Runs a step of at most one mini-transaction, and retries it after each page miss. The caller must
+ * hold the `BatchQueue`.
  *
- * @throws what the step and `Pager.attempt` throw; pages that it had picked are free again then.
+ * @throws The errors of the step and of `Pager.attempt`. The picked pages are then free again.
  */
 export async function attemptMini<Result>(
   { pager, mini, guard }: MiniRunner,

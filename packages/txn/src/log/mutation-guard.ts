@@ -2,9 +2,9 @@ import { assert, isKvsError, withoutCode } from "@kvs/env/internal";
 import { txnError } from "../base/txn-error.ts";
 
 /**
- * Stands between a mutation that went wrong and the disk. From `enter` to `leave` pages are half
- * changed; whatever is thrown in between poisons the store: no further write, no write-back, for
- * memory no longer tells the truth. Recovery starts again from the log.
+ * Keeps a failed change of pages from reaching the disk. Between `enter` and `leave`, pages are
+ * half changed, so an error there *poisons* the store: it accepts no more writes, and writes no
+ * more pages to disk. The next open recovers from the log.
  */
 export class MutationGuard {
   readonly #listeners: ((cause: unknown) => void)[] = [];
@@ -36,23 +36,20 @@ export class MutationGuard {
     this.#isMutating = false;
   }
 
-  /**
-   * Runs synchronous code that may mutate. What it throws inside a mutation poisons the store, and
-   * is passed on in any case.
-   */
+  /** Runs `body` and rethrows its error. An error inside a mutation also poisons the store. */
   run<T>(body: () => T): T {
     try {
       return body();
     } catch (error) {
       if (this.#isMutating) {
-        this.#isMutating = false; // what comes next is refused, and told why
+        this.#isMutating = false; // so that later writes get `TXN_POISONED`
         this.poison(error);
       }
       throw error;
     }
   }
 
-  /** Ends all writing, for good. Only the first cause counts. */
+  /** Stops all writes until the store is reopened. Only the first cause is kept. */
   poison(cause: unknown): void {
     if (this.#isPoisoned) return;
     this.#isPoisoned = true;
@@ -60,12 +57,12 @@ export class MutationGuard {
     for (const listener of this.#listeners) listener(cause);
   }
 
-  /** @throws {KvsError} `TXN_POISONED`, with the first cause. */
+  /** @throws {KvsError} `TXN_POISONED`, with the first cause, if the store is poisoned. */
   requireSound(): void {
     if (this.#isPoisoned) throw this.error();
   }
 
-  /** The error that every write gets from now on. */
+  /** Returns the error for a write to a poisoned store. */
   error(outcome: "none" | "unknown" = "none"): Error {
     const advice =
       lostLockIn(this.#cause) ?? "close it and open it again, so that it recovers from its log";
@@ -74,7 +71,7 @@ export class MutationGuard {
   }
 }
 
-/** The message of a lost lock among the causes of an error. The usual advice would open an empty store if the folder is gone. */
+/** Finds a lost lock among the causes. If the folder is gone, reopening gives an empty store. */
 function lostLockIn(error: unknown): string | undefined {
   if (!isKvsError(error)) return undefined;
   return error.code === "DISK_LOCK_LOST" ? withoutCode(error) : lostLockIn(error.cause);

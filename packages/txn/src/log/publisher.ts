@@ -2,7 +2,7 @@ import { FreshMap, type KvsError, assert } from "@kvs/env/internal";
 import { type Timestamp } from "../base/timestamp.ts";
 import { inDoubtUntil } from "../base/txn-error.ts";
 
-/** The timestamp of a batch that is published, or the promise of it. */
+/** A batch's timestamp, or a promise of it that resolves when the batch is published. */
 export type Published = Timestamp | Promise<Timestamp>;
 
 /**
@@ -15,39 +15,41 @@ export type Published = Timestamp | Promise<Timestamp>;
  */
 export type BatchListener = (batch: Uint8Array | undefined, timestamp: Timestamp) => void;
 
-/** Who waits for a batch. */
 interface Waiter {
   readonly resolve: (timestamp: Timestamp) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** Log of a replicated store whose batches are noted as one. */
+/** In a replicated store, the batches within this many bytes of log share one entry. */
 const ENTRY_LOG_BYTES: number = 64 << 10;
 
 const NO_WAITER: Waiter = { resolve: () => undefined, reject: () => undefined };
 
 /**
- * Makes committed batches visible, in order, when their commit records are durable.
+ * Makes applied batches visible to readers, in the order of their timestamps.
  *
- * `publishedTs` is the newest timestamp whose batch, and every one before it, is applied and
- * durable: what readers read at. It only grows. Of a replicated store it is the newest applied one;
- * `durableTs` lags behind it, up to which the store itself has everything on its disk.
+ * An embedded store publishes a batch once its log records are durable. A replicated store
+ * publishes it at once, because the batch is already durable in the cluster's log.
+ *
+ * Invariant: `durableTs <= publishedTs`, and neither goes back.
  */
 export class Publisher {
   #publishedTs: Timestamp;
   #durableTs: Timestamp;
+  /** Three parallel arrays, with an entry for each applied batch. An LSN is a batch's end. */
   readonly #timestamps: Timestamp[] = [];
   readonly #lsns: number[] = [];
   readonly #waiters: Waiter[] = [];
   readonly #isReplicated: boolean;
+  /** The index of the oldest entry that is not durable yet. */
   #head = 0;
-  /** Each is called when `publishedTs` has grown. */
+  /** Called when `publishedTs` has grown. */
   readonly listeners: Set<() => void> = new Set();
-  /** Each is called for every batch that is published, in order. */
+  /** Called for every published batch, in order. */
   readonly batchListeners: Set<BatchListener> = new Set();
-  /** The bytes of the batches that are not published yet. They are kept only while somebody listens. */
+  /** The bytes of unpublished batches. Filled only while there are `batchListeners`. */
   #batches = new FreshMap<Timestamp, Uint8Array>();
-  /** Of a replicated store: up to here batches share an entry. */
+  /** In a replicated store, batches that end before this LSN join the newest entry. */
   #entryEndLsn = 0;
 
   constructor(publishedTs: Timestamp, { isReplicated = false } = {}) {
@@ -56,30 +58,27 @@ export class Publisher {
     this.#isReplicated = isReplicated;
   }
 
+  /** The timestamp at which readers read. Every batch up to it is applied. */
   get publishedTs(): Timestamp {
     return this.#publishedTs;
   }
 
-  /** The newest batch that a crash leaves in this store, with every one before it. */
+  /** Every batch up to this timestamp is on this store's own disk. */
   get durableTs(): Timestamp {
     return this.#durableTs;
   }
 
-  /** The newest batch that has committed, durable or not. */
+  /** The timestamp of the newest applied batch, whether it is durable or not. */
   get appliedTs(): Timestamp {
     return this.pendingCount > 0 ? this.#timestamps.at(-1)! : this.#publishedTs;
   }
 
-  /** Batches that are applied and not yet durable. */
+  /** The number of entries that are applied but not yet durable. */
   get pendingCount(): number {
     return this.#lsns.length - this.#head;
   }
 
-  /**
-   * Notes an applied batch whose last record ends at `lsn`.
-   *
-   * @returns Its timestamp, once it is published: at once in a replicated store.
-   */
+  /** Registers an applied batch whose last log record ends at `lsn`. */
   add(timestamp: Timestamp, lsn: number, batch?: Uint8Array): Published {
     if (this.#isReplicated) {
       this.#addWithoutWaiter(timestamp, lsn);
@@ -96,14 +95,14 @@ export class Publisher {
     });
   }
 
-  /** Makes a batch of a run visible. `add` follows in the same synchronous call, for the last of the run. */
+  /** Publishes a batch of a `BatchRun`. `add` must follow synchronously for its last batch. */
   makeVisible(timestamp: Timestamp, batch: Uint8Array | undefined): void {
     this.#publishedTs = timestamp;
     if (this.batchListeners.size > 0)
       for (const listener of this.batchListeners) listener(batch, timestamp);
   }
 
-  /** Publishes every batch whose records end at or before `lsn`. */
+  /** Reports that the log is durable up to `lsn`, and publishes the batches that end by then. */
   advance(lsn: number): void {
     let head = this.#head;
     while (head < this.#lsns.length && this.#lsns[head]! <= lsn) head++;
@@ -111,23 +110,23 @@ export class Publisher {
     this.#durableTs = this.#timestamps[head - 1]!;
     const hasListeners = this.batchListeners.size + this.#batches.size > 0;
     if (hasListeners && !this.#isReplicated) this.#notifyBatchListeners(head);
-    // All become visible before any is answered.
+    // All batches become visible before any waiter is resolved.
     if (this.#durableTs > this.#publishedTs) this.#publish(this.#durableTs);
     for (let at = this.#head; at < head; at++) this.#waiters[at]!.resolve(this.#timestamps[at]!);
     this.#head = head;
     this.#dropOldEntries();
   }
 
-  /** Tells those who wait that nobody knows yet. Their batches are published when they are durable. */
+  /** Fails the waiters with an unknown outcome. Their batches are still published once durable. */
   reportInDoubt(error: KvsError): void {
-    this.#batches = new FreshMap(); // their callers may use the memory again
+    this.#batches = new FreshMap(); // the callers may now reuse these bytes
     for (let at = this.#head; at < this.#waiters.length; at++) {
       this.#waiters[at]!.reject(inDoubtUntil(error, this.#timestamps[at]!));
       this.#waiters[at] = NO_WAITER;
     }
   }
 
-  /** Rejects every batch that is not published: nobody can tell whether it will be. */
+  /** Rejects all waiters and drops their entries, because the store has failed or closed. */
   fail(error: unknown): void {
     this.#batches = new FreshMap();
     for (let at = this.#head; at < this.#waiters.length; at++) this.#waiters[at]!.reject(error);
@@ -150,7 +149,7 @@ export class Publisher {
     }
   }
 
-  /** Nobody waits: it is enough to know after every so many bytes what is durable. */
+  /** Tracks a replicated batch. It has no waiter, so `durableTs` may advance in coarse steps. */
   #addWithoutWaiter(timestamp: Timestamp, lsn: number): void {
     const last = this.#lsns.length - 1;
     if (last >= this.#head && lsn < this.#entryEndLsn) {

@@ -4,30 +4,30 @@ import { type Wal } from "@kvs/wal";
 
 /** A slice of a batch ends once it has written this much log. */
 export const SLICE_LOG_BYTES: number = 1 << 20;
-/** Log bytes asked for in advance beyond a batch's own: splits along its way. */
+/** The log bytes that are reserved in addition to a batch's own, for page splits. */
 const LOG_RESERVE_BYTES: number = 64 << 10;
-/** Log that a row takes at most beyond its own bytes: the image of its leaf, part of a split. */
+/** The most log that a row needs besides its own bytes: its leaf's image, and part of a split. */
 const ROW_LOG_BYTES: number = PAGE_BYTES + 512;
-/** Log that a slice takes at most: it ends with the mini-transaction that passes its bound. */
+/** The most log that a slice writes. Its last mini-transaction may exceed `SLICE_LOG_BYTES`. */
 const SLICE_BYTES_MAX: number = SLICE_LOG_BYTES + (1 << 20) + 2 * LOG_RESERVE_BYTES;
-/** Log that taking back a row writes. */
+/** The log bytes that the undo of one row writes. */
 const UNDO_ROW_BYTES = 96;
 /** Pages kept free beyond a batch's own, for splits up to the root. */
 const PAGES_RESERVE = 8;
 /** Pages that only deletes may take when the disk is full: room for tombstones. */
 const PAGES_URGENT = 8;
-/** What a leaf holds of a row beyond its key and value. */
+/** The bytes that a row takes in a leaf besides its key and value. */
 const ROW_OVERHEAD_BYTES = 24;
-/** For so long nobody else is taken to fill the disk. */
+/** How long a measurement of free space is trusted, although other programs may fill the disk. */
 const FREE_SPACE_CACHE_MS = 200;
-/** Splits of full leaves provided for: 16 MiB. A batch that needs more pages asks for them half way. */
+/** The most pages (16 MiB) to reserve for splits. A batch that needs more gets them as it runs. */
 const SPLIT_PAGES_MAX = 4096;
 
-/** What a batch is about to take. */
+/** The size of a batch, from which its need for disk space is estimated. */
 export interface Demand {
   readonly batchBytes: number;
   readonly rows: number;
-  /** Whether it makes room: then it may take what is kept for that. */
+  /** Whether the batch only deletes, and so may use the space that is kept for a full disk. */
   readonly isUrgent: boolean;
 }
 
@@ -38,30 +38,30 @@ export interface SpaceReservationDependencies {
   readonly isReplicated: boolean;
   /** Whether the commit stream logs each batch once more, before its first slice. */
   readonly logsBatches: boolean;
-  /** The length that segments of the log grow to. */
+  /** The maximum length of a log segment. */
   readonly segmentBytes: number;
   readonly pager: Pager;
   readonly wal: Wal;
   readonly checkpointer: { readonly isUpgradePending: boolean; run(): Promise<void> };
-  /** Told when the log could not get its next segment: a checkpoint may set old ones free. */
+  /** Called when the log cannot get a new segment. A checkpoint may free old ones. */
   readonly onLogFull: () => void;
-  /** Told when the page file could not grow. */
+  /** Called when the page file cannot grow. */
   readonly onPagesFull: () => void;
 }
 
 /**
- * Asks for space, in the log and in the page file, before a batch begins and before each of its
- * slices, so that a full disk stops few of them half way. What undo needs is asked for with it.
+ * Reserves space in the log and the page file before a batch begins, and in the log before each
+ * further slice, so that a full disk rarely stops a batch halfway. It includes the space for undo.
  */
 export class SpaceReservation {
   readonly #deps: SpaceReservationDependencies;
   /**
-   * True on Btrfs, ZFS and bcachefs, which write to a new place and free the old one later. There even deletes and checkpoints
-   * need free space, so writes are refused while some is left. `chattr +C` would avoid that on Btrfs, but it also turns off
-   * the file system's checksums, which is for the user to decide.
+   * True on Btrfs, ZFS and bcachefs, which write to a new place and free the old one later. There
+   * even deletes and checkpoints need free space, so writes are refused while some is left. `chattr
+   * +C` would avoid that on Btrfs, but also turns off checksums, so the user must decide.
    */
   readonly #overwritingTakesSpace: boolean;
-  /** Up to this position of the log, and until then, the disk was seen to have space for overwriting. */
+  /** The last measurement of free space covers writes up to this LSN, and until this time. */
   #overwritableTo = 0;
   #overwritableUntilMs = 0;
 
@@ -71,9 +71,9 @@ export class SpaceReservation {
   }
 
   /**
-   * Whether a batch that is not urgent finds space without waiting. Cost: a few comparisons.
+   * Returns whether a non-urgent batch has space without waiting. Costs a few comparisons.
    *
-   * @param splits How many of its rows may split a leaf.
+   * @param splits The number of its rows that may split a leaf.
    */
   isAvailable(batchBytes: number, rows: number, splits: number = rows): boolean {
     const { pager, wal, isReplicated } = this.#deps;
@@ -83,21 +83,21 @@ export class SpaceReservation {
     const mustAsk = this.#overwritingTakesSpace && !isReplicated;
     if (mustAsk && !this.#isOverwritable(logBytes)) return false;
     const space = wal.ensureSpace(logBytes);
-    space?.catch(() => undefined); // whoever waits asks again, and is told
+    space?.catch(() => undefined); // `reserve` asks again, and reports the error
     return space === undefined;
   }
 
-  /** What the file system must have free for this batch, behind others of `pendingBytes` in all; 0 if nothing. */
+  /** Returns the free disk space that a batch needs after `pendingBytes` of other batches. */
   missingBytes({ batchBytes, rows, isUrgent }: Demand, pendingBytes: number): number {
     const { pager, wal } = this.#deps;
     const ownBytes = logBytesFor(batchBytes, rows) + (isUrgent ? LAST_LOG_BYTES : 0);
     const log =
       wal.missingBytes(ownBytes + 2 * pendingBytes, { urgent: isUrgent }) +
       (this.#overwritingTakesSpace ? this.#overwrittenBytes(ownBytes, isUrgent) : 0);
-    if (isUrgent) return log; // it tries with the pages that there are
+    if (isUrgent) return log; // deletes try to manage with the free pages
     const wanted = pagesFor(batchBytes + pendingBytes, rows) + PAGES_URGENT;
     const pages = wanted - pager.space.freePages;
-    // A file whose free pages lie scattered grows all the same, and must not take the log's space.
+    // A page file with scattered free pages still grows, and must not take the log's space.
     return log === 0 && pages <= 0 ? 0 : log + pager.growthBytes(Math.max(0, pages));
   }
 
@@ -105,7 +105,7 @@ export class SpaceReservation {
   async reserve(demand: Demand): Promise<void> {
     const { pager, isReplicated } = this.#deps;
     const { batchBytes, rows, isUrgent } = demand;
-    // What comes to a replicated store is decided: whoever decided it has asked.
+    // A replicated batch is committed already, and the leader checked the space before that.
     if (this.#overwritingTakesSpace && !isReplicated) await this.#requireOverwritable(demand);
     await this.reserveSlice(demand, this.#streamRecordBytes(batchBytes));
     const wanted = pagesFor(batchBytes, rows) + (isUrgent ? 0 : PAGES_URGENT);
@@ -116,15 +116,14 @@ export class SpaceReservation {
     } catch (error) {
       if (!isKvsError(error, "DISK_FULL")) throw error;
       this.#deps.onPagesFull();
-      if (!isUrgent) throw error; // otherwise it tries with what there is
+      if (!isUrgent) throw error; // deletes try to manage with the free pages
     }
   }
 
   /**
-   * Refuses a batch while what is left on the disk is kept for deletes, checkpoints, undo and opening again.
-   *
-   * What the batch and its pages make of the log bounds what they overwrite, for the first change of a page
-   * since a checkpoint puts its image there. So the file system is asked once for a quarter of what is left.
+   * Refuses a batch if the remaining disk space is needed for deletes, checkpoints, undo and
+   * reopening. The log's growth bounds the overwritten bytes, because a page's first change after a
+   * checkpoint logs its image. So one measurement covers a quarter of the remaining space.
    */
   async #requireOverwritable(demand: Demand): Promise<void> {
     const { environment, path, wal, onLogFull } = this.#deps;
@@ -132,7 +131,7 @@ export class SpaceReservation {
     const ownBytes = logBytesFor(batchBytes, rows) + this.#streamRecordBytes(batchBytes);
     if (this.#isOverwritable(ownBytes)) return;
     const { segmentBytes } = wal.stats();
-    // Half way through a segment the log makes the next one, and asks nobody.
+    // Halfway through a segment, the log creates the next one without checking for space.
     const ahead = demand.isUrgent ? 0 : wal.missingBytes(segmentBytes, { urgent: true });
     const { freeBytes } = await environment.disk.space(path);
     const leftBytes = freeBytes - this.missingBytes(demand, 0) - ahead;
@@ -145,7 +144,7 @@ export class SpaceReservation {
     this.#overwritableUntilMs = environment.clock.monotonicMs() + FREE_SPACE_CACHE_MS;
   }
 
-  /** Whether a put could store what the release that the header still admits would misread. See `Store.upgrade`. */
+  /** Whether puts must wait until the header names the new data format. See `Store.upgrade`. */
   get #awaitsUpgrade(): boolean {
     return this.#deps.checkpointer.isUpgradePending && !this.#deps.isReplicated;
   }
@@ -160,16 +159,17 @@ export class SpaceReservation {
     return environment.clock.monotonicMs() < this.#overwritableUntilMs;
   }
 
-  /** What overwriting takes for a moment, until the system gives the old places back. */
+  /** Returns the space that overwriting takes until the file system frees the old blocks. */
   #overwrittenBytes(logBytes: number, isUrgent: boolean): number {
     const { pager, segmentBytes } = this.#deps;
     const dirtyBytes = pager.stats().dirtyFrames * PAGE_BYTES;
-    // Btrfs keeps the zeros of a growth until its last page is overwritten, and reports that late.
+    // Btrfs keeps a file extension's zeros until its last page is overwritten, and reports that
+    // late.
     const kept = isUrgent ? 0 : 2 * keptLogBytes(segmentBytes) + pager.growthBytes(0);
     return logBytes + dirtyBytes + kept;
   }
 
-  /** Space in the log for the next slice of a batch. @throws {KvsError} as `reserve`. */
+  /** Reserves log space for a batch's next slice. @throws {KvsError} The errors of `reserve`. */
   async reserveSlice({ batchBytes, rows, isUrgent }: Demand, furtherBytes = 0): Promise<void> {
     const { wal, checkpointer, onLogFull } = this.#deps;
     try {
@@ -195,17 +195,17 @@ function noSpaceToOverwriteError(path: string): KvsError {
   });
 }
 
-/** Log kept when the disk is full, for what brings space back; less where segments are small. */
+/** The log reserve for writes that free space on a full disk. Small segments have less. */
 const LOG_KEPT_BYTES: number = 4 << 20;
-/** What deletes and the vacuum leave of it, for checkpoints and undo. */
+/** The part of that reserve that only checkpoints and undo may use. */
 const LAST_LOG_BYTES: number = 64 << 10;
 
 /** The shortest segments outside of tests. */
 const SEGMENT_BYTES_USUAL: number = 64 << 10;
-/** A delete asks for half of it: enough for many, until a checkpoint brings log back. */
+/** The smallest reserve. A delete needs half, so many fit before a checkpoint must free log. */
 const LOG_KEPT_BYTES_MIN: number = 256 << 10;
 
-/** What a log with segments of this length keeps for urgent writes. */
+/** Returns the reserve for urgent writes of a log with segments of this length. */
 export function keptLogBytes(segmentBytes: number): number {
   const kept = Math.min(LOG_KEPT_BYTES, segmentBytes);
   return segmentBytes < SEGMENT_BYTES_USUAL ? kept : Math.max(kept, LOG_KEPT_BYTES_MIN);
@@ -213,7 +213,7 @@ export function keptLogBytes(segmentBytes: number): number {
 
 /** Segments up to this length are not worth shortening. */
 const FIXED_SEGMENT_BYTES_MAX: number = 1 << 20;
-/** A segment is as long as this share of the data at most, unless the log is busy. */
+/** A segment is at most this fraction of the data's size, unless the log is busy. */
 const SEGMENT_SHARE = 1 / 4;
 
 /**
@@ -234,7 +234,7 @@ export function preferredSegmentBytes(dataBytes: number): number {
 }
 
 /**
- * Space in the log for what must be written for space to come back: checkpoints and undo.
+ * Reserves log space for a checkpoint or undo, which may use the whole reserve.
  *
  * @throws {KvsError} `WAL_DISK_FULL` (retryable); `WAL_SYNC_FAILED`.
  */
@@ -242,7 +242,7 @@ export function ensureLastLog(wal: Wal, bytes: number): Promise<void> | undefine
   return wal.ensureSpace(bytes, { urgent: true });
 }
 
-/** The same for what makes room inside the store: deletes and the vacuum. */
+/** Like `ensureLastLog`, for deletes and the vacuum, which must leave `LAST_LOG_BYTES`. */
 export function ensureUrgentLog(wal: Wal, bytes: number): Promise<void> | undefined {
   return wal.ensureSpace(bytes + LAST_LOG_BYTES, { urgent: true });
 }
@@ -253,8 +253,8 @@ function logBytesFor(batchBytes: number, rows: number): number {
 }
 
 /**
- * What a batch fills, in pages that may be half empty after splits; and each row may split a full
- * leaf first, eight of them the page above.
+ * Estimates the pages that a batch needs. Its rows fill pages that may be half empty after splits.
+ * Each row may also split a full leaf, and every eighth such split may split the parent.
  */
 function pagesFor(batchBytes: number, rows: number): number {
   const filled = (2 * (batchBytes + rows * ROW_OVERHEAD_BYTES)) / PAGE_BYTES;

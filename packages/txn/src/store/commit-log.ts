@@ -1,4 +1,4 @@
-/** The commit log: what lies below the [commit pipeline](../commit/commit-pipeline.ts), and the commits that it is given. */
+/** The interface between the [commit pipeline](../commit/commit-pipeline.ts) and a log. */
 import { type Clock, type KvsError, type Span } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "../base/timestamp.ts";
 
@@ -122,7 +122,7 @@ export interface WrittenKeys {
   readonly lockKeySet: LockKeySet | undefined;
 }
 
-/** The lock keys of a large write, which the lock table and the conflict window take and drop as a whole. */
+/** The lock keys of a large write, which are locked and released as a whole. */
 export interface LockKeySet {
   readonly size: number;
   has(lockKey: string): boolean;
