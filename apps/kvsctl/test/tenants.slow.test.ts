@@ -186,9 +186,7 @@ test("no command of MongoDB's port shows a tenant anything of another, and its q
     /^refused: .*no permissions/,
   );
   expect((await described("driver")).usage.bytesIn).toBeGreaterThan(20_000);
-  await expect(db.collection("c").insertOne({})).rejects.toThrow(
-    /its quota is 10240 bytes; delete data/,
-  );
+  await expect(db.collection("c").insertOne({})).rejects.toThrow(/its quota is 10 KB; delete data/);
   expect((await db.collection("c").deleteMany({})).deletedCount).toBe(1);
   await run("tenant suspend driver");
   await vi.waitFor(
@@ -285,7 +283,7 @@ test("an $out is stopped at the quota, and leaves its target whole and the tenan
 
   const refusal = seed.aggregate([...COPIES, { $out: "target" }]).toArray();
 
-  await expect(refusal).rejects.toThrow(/stores \d{7} bytes, and its quota is 1048576/);
+  await expect(refusal).rejects.toThrow(/stores [\d.]+ [KM]B, and its quota is 1 MB/);
   expect(await target.distinct("n")).toEqual([-1]);
   expect((await described("out")).storageBytes).toBeLessThan(110_000);
   await seed.aggregate([{ $out: "target" }]).toArray();
@@ -311,7 +309,7 @@ test.each(["merge", "update"])(
             .aggregate([...COPIES, { $merge: "items" }])
             .toArray();
 
-    await expect(refusal).rejects.toThrow(/its quota is 1048576.* were already written/);
+    await expect(refusal).rejects.toThrow(/its quota is 1 MB.* were already written/);
     expect((await described(name)).storageBytes).toBeLessThan(4 << 20);
     expect((await items.deleteMany({})).deletedCount).toBeGreaterThanOrEqual(400);
   },

@@ -10,6 +10,7 @@
  * 4. The counts are in memory. They outlast a caller's connections, but not the node's process.
  */
 import { type CancelSignal, type Clock, type KvsError, isKvsError, sleep } from "@kvs/env";
+import { formatSize } from "@kvs/env/internal";
 import { type Principal, protocolError } from "@kvs/protocol/internal";
 import { Bucket } from "../base/usage.ts";
 import { type RuledLimits } from "./ruled-limits.ts";
@@ -104,8 +105,9 @@ function dailyLimitError(
   day: number,
 ): KvsError {
   const message =
-    `a caller subject to rules can write at most ${max} bytes per day, but this caller has written ${storedBytes} and this ` +
-    `write adds ${bytes}; try again after midnight UTC, or raise limits.ruled.write_per_day`;
+    `a caller subject to rules can write at most ${formatSize(max)} per day, but this caller ` +
+    `has written ${formatSize(storedBytes)} and this write adds ${formatSize(bytes)}; ` +
+    "try again after midnight UTC, or raise limits.ruled.write_per_day";
   const details = { storedBytes, max, resetAtMs: (day + 1) * DAY_MS };
   return protocolError("QUOTA_EXCEEDED", message, { outcome: "none", details });
 }

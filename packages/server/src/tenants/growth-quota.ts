@@ -7,7 +7,7 @@
  * 2. The tenant is measured again when that bound reaches the quota. Only a measurement refuses a part.
  * 3. Between two measurements the node writes a fixed share of the quota, which bounds their cost for a tenant that is almost full.
  */
-import { type KvsError, quote } from "@kvs/env/internal";
+import { type KvsError, formatSize, quote } from "@kvs/env/internal";
 import { type DataRequest, type StorageQuota, protocolError } from "@kvs/protocol/internal";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Accounts } from "../accounts/account-view.ts";
@@ -87,7 +87,7 @@ export function quotaExceeded(
   outcome: "none" | "unknown",
 ): KvsError {
   const message =
-    `the tenant ${quote(name)} stores ${storageBytes} bytes, and its quota is ` +
-    `${max} bytes; delete data, or ask for a larger quota`;
+    `the tenant ${quote(name)} stores ${formatSize(storageBytes)}, and its quota is ` +
+    `${formatSize(max)}; delete data, or ask for a larger quota`;
   return protocolError("QUOTA_EXCEEDED", message, { outcome, details: { storageBytes, max } });
 }
