@@ -303,6 +303,9 @@ catalogs:
     tape:
       specifier: 5.10.2
       version: 5.10.2
+    tinyqueue:
+      specifier: 3.0.0
+      version: 3.0.0
     topojson-client:
       specifier: 3.1.0
       version: 3.1.0
@@ -473,6 +476,9 @@ importers:
       stemmer:
         specifier: 2.0.1
         version: 2.0.1
+      tinyqueue:
+        specifier: 3.0.0
+        version: 3.0.0
       topojson-client:
         specifier: 3.1.0
         version: 3.1.0
@@ -948,6 +954,9 @@ importers:
       '@kvs/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@noble/hashes':
+        specifier: 'catalog:'
+        version: 2.5.1
     devDependencies:
       '@kvs/query':
         specifier: workspace:*
@@ -1209,6 +1218,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      tinyqueue:
+        specifier: 'catalog:'
+        version: 3.0.0
       ws:
         specifier: 'catalog:'
         version: 8.23.0
@@ -1314,6 +1326,9 @@ importers:
       re2js:
         specifier: 'catalog:'
         version: 2.10.0
+      tinyqueue:
+        specifier: 'catalog:'
+        version: 3.0.0
     devDependencies:
       '@kvs/sim':
         specifier: workspace:*
@@ -1376,6 +1391,9 @@ importers:
       stemmer:
         specifier: 'catalog:'
         version: 2.0.1
+      tinyqueue:
+        specifier: 'catalog:'
+        version: 3.0.0
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -1494,6 +1512,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      tinyqueue:
+        specifier: 'catalog:'
+        version: 3.0.0
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -1560,6 +1581,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      tinyqueue:
+        specifier: 'catalog:'
+        version: 3.0.0
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -7498,6 +7522,9 @@ packages:
     resolution: {integrity: sha512-jBrmx4lYmaC9k/mgPbylxs7kBUxHtD8256up+HjLaDFfXScKJQyil+SWXSvhAtT7XHo+yTVlpB81PGmHP8oLSQ==}
     engines: {node: ^20.0.0 || >=22.0.0}
 
+  tinyqueue@3.0.0:
+    resolution: {integrity: sha512-gRa9gwYU3ECmQYv3lslts5hxuIa90veaEcxDYuu3QGOIAEM2mOZkVHp48ANJuu1CURtRdHKUBY5Lm1tHV+sD4g==}
+
   tinyrainbow@3.2.0:
     resolution: {integrity: sha512-LgO3D9yZJjApUiuUfl9iFAwrtaX4+lok3wJIqttGoKCHlWUqHqbQpnxCf82L8FjgKsh4iGo78hqJwgL8F6To2A==}
     engines: {node: '>=14.0.0'}
@@ -13245,6 +13272,8 @@ snapshots:
       picomatch: 4.0.7
 
   tinypool@2.2.0: {}
+
+  tinyqueue@3.0.0: {}
 
   tinyrainbow@3.2.0: {}
 

@@ -88,6 +88,7 @@ catalog:
   publint: 0.3.25
   re2js: 2.10.0
   rolldown: 1.2.19
+  tinyqueue: 3.0.0
   turbo: 2.11.11
   typescript: 7.0.2
   vitest: 5.1.1

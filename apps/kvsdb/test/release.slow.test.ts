@@ -26,6 +26,7 @@ const registry = createServer((request, response) => {
 /** Libraries that examples and layers name, as they lie in this checkout. */
 const LIBRARIES = [
   "archive/node_modules/croner",
+  "node/node_modules/tinyqueue",
   "node/node_modules/ws",
   "query/node_modules/@noble/hashes",
   "query/node_modules/decimal.js",
@@ -146,7 +147,7 @@ describe("a project that has installed only kvsdb", () => {
       .join("\n")
       .matchAll(/^\/\/ (?:\S*\/)?(?:node_modules|packages|apps)\/([^/]+)/gm);
     const loaded = new Set(Array.from(sources, ([, name]) => name));
-    expect(loaded).toEqual(new Set(["env", "node", "ws", ...below]));
+    expect(loaded).toEqual(new Set(["env", "node", "tinyqueue", "ws", ...below]));
   });
 
   test.for([

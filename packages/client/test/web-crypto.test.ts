@@ -1,9 +1,6 @@
 import { createHash, createHmac, pbkdf2Sync } from "node:crypto";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { WebClock } from "../wiring/web/web-clock.ts";
-import { createWebHashes } from "../wiring/web/web-crypto.ts";
-
-const hashes = createWebHashes(new WebClock());
+import { webHashes as hashes } from "../wiring/web/web-crypto.ts";
 
 function bytesOf(length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, at) => 131 * at + length);

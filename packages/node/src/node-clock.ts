@@ -15,6 +15,7 @@
  *    many seconds.
  */
 import { type Clock, TURN_BUDGET_MS, type Timer, assert } from "@kvs/env/internal";
+import TinyQueue from "tinyqueue";
 import {
   clearImmediate,
   clearTimeout,
@@ -31,7 +32,7 @@ const BATCH_COUNT_MAX = 256;
 
 /** The real clock: `performance.now` and `Date.now`, whatever the host makes of them. */
 export class NodeClock implements Clock {
-  #heap: Entry[] = [];
+  #heap = new TinyQueue<Entry>([], byDueTime);
   #canceledCount = 0;
   #scheduledCount = 0;
   /** Entries that the process goes on for. */
@@ -55,8 +56,8 @@ export class NodeClock implements Clock {
       isNeeded: false,
     };
     this.#need(entry, true);
-    push(this.#heap, entry);
-    if (this.#heap[0] === entry) this.#arm();
+    this.#heap.push(entry);
+    if (this.#heap.peek() === entry) this.#arm();
     return {
       cancel: () => this.#cancel(entry),
       keepProcess: (isNeeded) => this.#need(entry, isNeeded && entry.action !== undefined),
@@ -88,16 +89,15 @@ export class NodeClock implements Clock {
   }
 
   #sweep(): void {
-    const live = this.#heap.filter((entry) => entry.action !== undefined);
-    live.sort((a, b) => (isEarlier(a, b) ? -1 : 1)); // a sorted array is a heap
-    this.#heap = live;
+    const live = this.#heap.data.filter((entry) => entry.action !== undefined);
+    this.#heap = new TinyQueue(live, byDueTime);
     this.#canceledCount = 0;
     this.#arm();
   }
 
   /** Sets the wake-up to the head's due time; keeps an armed one that is early enough. */
   #arm(): void {
-    const head = this.#heap[0];
+    const head = this.#heap.peek();
     if (head === undefined) {
       this.#disarm();
       return;
@@ -119,7 +119,7 @@ export class NodeClock implements Clock {
     this.#wakeUp = undefined;
     const nowMs = performance.now();
     this.#runHead(nowMs);
-    const count = countDue(this.#heap, 0, nowMs, BATCH_COUNT_MAX);
+    const count = countDue(this.#heap.data, 0, nowMs, BATCH_COUNT_MAX);
     if (count > 1) this.#queueBatch(count - 1, nowMs); // the next wake-up runs the first
   }
 
@@ -136,9 +136,9 @@ export class NodeClock implements Clock {
   /** Runs the next action if it was due at that time. */
   #runHead(atMs: number): void {
     this.#dropCanceled();
-    const head = this.#heap[0];
+    const head = this.#heap.peek();
     const isDue = head !== undefined && head.dueMs <= atMs;
-    if (isDue) this.#need(pop(this.#heap), false);
+    if (isDue) this.#need(this.#heap.pop()!, false);
     this.#dropCanceled();
     this.#arm(); // before the action: what it throws must not stop the others
     const action = isDue ? head.action : undefined;
@@ -147,8 +147,8 @@ export class NodeClock implements Clock {
   }
 
   #dropCanceled(): void {
-    while (this.#heap.length > 0 && this.#heap[0]!.action === undefined) {
-      pop(this.#heap);
+    while (this.#heap.length > 0 && this.#heap.peek()!.action === undefined) {
+      this.#heap.pop();
       this.#canceledCount--;
     }
   }
@@ -202,8 +202,9 @@ function wakeUpNow(dueMs: number, run: () => void): WakeUp {
   return { dueMs, clear, keepProcess };
 }
 
-function isEarlier(a: Entry, b: Entry): boolean {
-  return a.dueMs === b.dueMs ? a.sequence < b.sequence : a.dueMs < b.dueMs;
+function byDueTime(a: Entry, b: Entry): number {
+  if (a.dueMs === b.dueMs) return a.sequence - b.sequence;
+  return a.dueMs < b.dueMs ? -1 : 1;
 }
 
 /** How many entries are due in the subtree at `at`, up to `countMax`. */
@@ -211,34 +212,4 @@ function countDue(heap: readonly Entry[], at: number, nowMs: number, countMax: n
   if (countMax === 0 || at >= heap.length || heap[at]!.dueMs > nowMs) return 0;
   const count = 1 + countDue(heap, 2 * at + 1, nowMs, countMax - 1);
   return count + countDue(heap, 2 * at + 2, nowMs, countMax - count);
-}
-
-function push(heap: Entry[], entry: Entry): void {
-  let at = heap.length;
-  heap.push(entry);
-  while (at > 0) {
-    const parent = (at - 1) >> 1;
-    if (!isEarlier(entry, heap[parent]!)) break;
-    heap[at] = heap[parent]!;
-    at = parent;
-  }
-  heap[at] = entry;
-}
-
-/** Removes the head of a heap that is not empty, and returns it. */
-function pop(heap: Entry[]): Entry {
-  const head = heap[0]!;
-  const last = heap.pop()!;
-  if (heap.length === 0) return head;
-  let at = 0;
-  for (;;) {
-    let child = 2 * at + 1;
-    if (child >= heap.length) break;
-    if (child + 1 < heap.length && isEarlier(heap[child + 1]!, heap[child]!)) child++;
-    if (!isEarlier(heap[child]!, last)) break;
-    heap[at] = heap[child]!;
-    at = child;
-  }
-  heap[at] = last;
-  return head;
 }

@@ -1,4 +1,5 @@
 import { assert } from "@kvs/env/internal";
+import TinyQueue from "tinyqueue";
 
 /** Who an event belongs to. Events of a dead owner never run; those of a paused one wait. */
 export interface EventOwner {
@@ -46,7 +47,7 @@ export const EVENT_TIMER = 4;
  * they are the majority.
  */
 export class EventQueue {
-  #heap: SimEvent[] = [];
+  #heap = new TinyQueue<SimEvent>([], compareEvents);
   #canceledCount = 0;
 
   /** Events queued, without the cancelled ones. */
@@ -57,33 +58,23 @@ export class EventQueue {
   add(event: SimEvent): void {
     assert(!event.isCanceled && !event.isQueued, "only events that may run are queued, once");
     event.isQueued = true;
-    const heap = this.#heap;
-    let at = heap.length;
-    heap.push(event);
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      const above = heap[parent]!;
-      if (!isBefore(event, above)) break;
-      heap[at] = above;
-      at = parent;
-    }
-    heap[at] = event;
+    this.#heap.push(event);
   }
 
   /** The earliest event that is not cancelled; it stays queued. */
   peek(): SimEvent | undefined {
-    while (this.#heap.length > 0 && this.#heap[0]!.isCanceled) {
+    while (this.#heap.peek()?.isCanceled === true) {
       this.#canceledCount--;
-      this.#removeHead();
+      this.#heap.pop();
     }
-    return this.#heap[0];
+    return this.#heap.peek();
   }
 
   /** Removes and returns what `peek` shows. */
   take(): SimEvent | undefined {
     const event = this.peek();
     if (event === undefined) return undefined;
-    this.#removeHead();
+    this.#heap.pop();
     event.isQueued = false;
     return event;
   }
@@ -98,36 +89,14 @@ export class EventQueue {
   }
 
   #sweep(): void {
-    const kept = this.#heap.filter((event) => !event.isCanceled);
-    this.#heap = [];
+    const kept = this.#heap.data.filter((event) => !event.isCanceled);
+    this.#heap = new TinyQueue(kept, compareEvents);
     this.#canceledCount = 0;
-    for (const event of kept) {
-      event.isQueued = false;
-      this.add(event);
-    }
-  }
-
-  #removeHead(): void {
-    const heap = this.#heap;
-    const last = heap.pop()!;
-    const length = heap.length;
-    if (length === 0) return;
-    let at = 0;
-    for (;;) {
-      let child = 2 * at + 1;
-      if (child >= length) break;
-      if (child + 1 < length && isBefore(heap[child + 1]!, heap[child]!)) child++;
-      const below = heap[child]!;
-      if (!isBefore(below, last)) break;
-      heap[at] = below;
-      at = child;
-    }
-    heap[at] = last;
   }
 }
 
-function isBefore(left: SimEvent, right: SimEvent): boolean {
-  if (left.atMicros !== right.atMicros) return left.atMicros < right.atMicros;
-  if (left.rank !== right.rank) return left.rank < right.rank;
-  return left.sequence < right.sequence;
+function compareEvents(left: SimEvent, right: SimEvent): number {
+  if (left.atMicros !== right.atMicros) return left.atMicros < right.atMicros ? -1 : 1;
+  if (left.rank !== right.rank) return left.rank < right.rank ? -1 : 1;
+  return left.sequence - right.sequence;
 }

@@ -1,4 +1,5 @@
 import { assert } from "@kvs/env/internal";
+import TinyQueue from "tinyqueue";
 
 export interface Neighbor<Item> {
   readonly distance: number;
@@ -14,7 +15,7 @@ export interface Neighbor<Item> {
 export class TopK<Item> {
   readonly #k: number;
   /** A binary heap with the farthest item at its root. */
-  readonly #heap: Entry<Item>[] = [];
+  readonly #heap = new TinyQueue<Entry<Item>>([], (a, b) => compare(b, a));
   #offered = 0;
   #limit = Infinity;
 
@@ -34,37 +35,14 @@ export class TopK<Item> {
 
   offer(distance: number, item: Item): void {
     if (!(distance < this.#limit)) return;
-    const entry = { distance, item, order: this.#offered++ };
-    if (this.#heap.length < this.#k) this.#add(entry);
-    else this.#replaceRoot(entry);
-    if (this.#heap.length === this.#k) this.#limit = this.#heap[0]!.distance;
+    if (this.#heap.length === this.#k) this.#heap.pop();
+    this.#heap.push({ distance, item, order: this.#offered++ });
+    if (this.#heap.length === this.#k) this.#limit = this.#heap.peek()!.distance;
   }
 
   /** The items, the nearest first. */
   sorted(): Neighbor<Item>[] {
-    return this.#heap.toSorted(compare).map(({ distance, item }) => ({ distance, item }));
-  }
-
-  #add(entry: Entry<Item>): void {
-    const heap = this.#heap;
-    let at = heap.length;
-    while (at > 0 && compare(heap[(at - 1) >> 1]!, entry) < 0) {
-      heap[at] = heap[(at - 1) >> 1]!;
-      at = (at - 1) >> 1;
-    }
-    heap[at] = entry;
-  }
-
-  #replaceRoot(entry: Entry<Item>): void {
-    const heap = this.#heap;
-    let at = 0;
-    for (let child = 1; child < heap.length; child = 2 * at + 1) {
-      if (child + 1 < heap.length && compare(heap[child]!, heap[child + 1]!) < 0) child++;
-      if (compare(heap[child]!, entry) < 0) break;
-      heap[at] = heap[child]!;
-      at = child;
-    }
-    heap[at] = entry;
+    return this.#heap.data.toSorted(compare).map(({ distance, item }) => ({ distance, item }));
   }
 }
 

@@ -44,10 +44,15 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   env: pure([], { testImports: [] }),
   codec: pure(["env"], { testImports: [], externals: ["#platform", "node:buffer", "node:zlib"] }),
   // Its tests run the simulator's conformance suites against the real thing.
-  node: { imports: ["env"], testImports: ["sim"], externals: ["ws", "node:*"], isPure: false },
-  sim: pure(["env", "codec"], { testImports: [] }),
+  node: {
+    imports: ["env"],
+    testImports: ["sim"],
+    externals: ["tinyqueue", "ws", "node:*"],
+    isPure: false,
+  },
+  sim: pure(["env", "codec"], { testImports: [], externals: ["tinyqueue"] }),
   search: pure(["env", "codec"], {
-    externals: ["@orama/stemmers", "node:module", "porter2", "stemmer"],
+    externals: ["@orama/stemmers", "node:module", "porter2", "stemmer", "tinyqueue"],
   }),
   pager: pure(["env", "codec"], { areas: [wiring("env")] }),
   wal: pure(["env", "codec"], { areas: [wiring("env")] }),
@@ -77,7 +82,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   }),
   geo: pure(["env", "codec"], { testImports: [] }),
   series: pure(["env", "codec"], { testImports: [] }),
-  vector: pure(["env", "codec"], { testImports: [] }),
+  vector: pure(["env", "codec"], { testImports: [], externals: ["tinyqueue"] }),
   raft: pure(["env", "codec", "wal"], {
     areas: [
       { folder: "src/core/", imports: ["env"], externals: [] },
@@ -99,7 +104,14 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   }),
   query: pure(["env", "codec", "txn", "archive", "protocol", "search", "vector", "geo", "series"], {
-    externals: ["zod", "decimal.js", "re2js", "@noble/hashes/legacy.js", "@noble/hashes/sha2.js"],
+    externals: [
+      "zod",
+      "decimal.js",
+      "re2js",
+      "tinyqueue",
+      "@noble/hashes/legacy.js",
+      "@noble/hashes/sha2.js",
+    ],
     areas: [wiring("env", "codec", "txn", "archive", "protocol")],
     folders: [["language"], ["rows"], ["indexes", "plans"], ["execution"], ["engine"]],
   }),
@@ -144,7 +156,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     externals: ["zod"],
     areas: [
       // It runs in browsers.
-      { folder: "wiring/web/", imports: ["env", "codec", "protocol"], externals: [] },
+      {
+        folder: "wiring/web/",
+        imports: ["env", "codec", "protocol"],
+        externals: ["@noble/hashes"],
+      },
       wiring("env", "codec", "protocol"),
     ],
   }),

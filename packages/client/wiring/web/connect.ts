@@ -9,7 +9,7 @@ import { rejectWithCallerStack } from "@kvs/protocol/internal";
 import { type WebClientOptions, type WebDatabase, connectWeb } from "../../src/web-database.ts";
 import { WebClock } from "./web-clock.ts";
 import { connectWebSocket } from "./web-connection.ts";
-import { createWebHashes, webRandom } from "./web-crypto.ts";
+import { webHashes, webRandom } from "./web-crypto.ts";
 
 /**
  * Connects to a server or a cluster over the platform's WebSocket. For a web page, the server's
@@ -35,7 +35,7 @@ export function connect(url: string, options: WebClientOptions = {}): Promise<We
     network: {
       connect: (to, { timeoutMs = 5000 } = {}) => connectWebSocket(clock, to, timeoutMs),
     } as Network,
-    hashes: createWebHashes(clock),
+    hashes: webHashes,
     trace: noTrace,
     hooks: noTestHooks,
   } as Partial<Environment> as Environment;

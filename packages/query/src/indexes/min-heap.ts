@@ -1,4 +1,7 @@
-/** A binary heap of numbers, the one with the least key first. It makes no object for an entry: a search adds thousands. */
+/**
+ * A binary heap of numbers, the one with the least key first. Unlike `tinyqueue`, it needs no object
+ * for an entry, of which a search adds thousands.
+ */
 export class MinHeap {
   readonly #keys: number[] = [];
   readonly #values: number[] = [];

@@ -1,4 +1,5 @@
 import { compareBytes } from "@kvs/codec";
+import TinyQueue from "tinyqueue";
 import { DocumentRecord } from "../postings/document-record.ts";
 import { type IndexState, type SegmentView, findIds } from "../postings/index-state.ts";
 import type { Loader } from "../postings/loader.ts";
@@ -380,7 +381,7 @@ class BestMatches {
   /** The score that a match must exceed to be added. */
   floor = NO_FLOOR;
   readonly #limit: number;
-  readonly #heap: Candidate[] = [];
+  readonly #heap = new TinyQueue<Candidate>([], (left, right) => byRank(right, left));
   #added = 0;
 
   constructor(limit: number) {
@@ -389,29 +390,13 @@ class BestMatches {
 
   add(view: SegmentView, ordinal: number, score: number): void {
     const heap = this.#heap;
-    const candidate = { view, ordinal, score, order: this.#added++ };
-    let at = 0;
-    if (heap.length < this.#limit) {
-      for (
-        at = heap.length;
-        at > 0 && byRank(candidate, heap[(at - 1) >> 1]!) > 0;
-        at = (at - 1) >> 1
-      ) {
-        heap[at] = heap[(at - 1) >> 1]!;
-      }
-    } else {
-      for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
-        if (child + 1 < heap.length && byRank(heap[child + 1]!, heap[child]!) > 0) child++;
-        if (byRank(heap[child]!, candidate) < 0) break;
-        heap[at] = heap[child]!;
-      }
-    }
-    heap[at] = candidate;
-    if (heap.length >= this.#limit) this.floor = heap[0]!.score;
+    if (heap.length >= this.#limit) heap.pop();
+    heap.push({ view, ordinal, score, order: this.#added++ });
+    if (heap.length >= this.#limit) this.floor = heap.peek()!.score;
   }
 
   ranked(): Candidate[] {
-    return this.#heap.toSorted(byRank);
+    return this.#heap.data.toSorted(byRank);
   }
 }
 

@@ -14,6 +14,7 @@ import {
 } from "@kvs/codec/internal";
 import { assert, isKvsError } from "@kvs/env/internal";
 import { type TemporaryFile } from "@kvs/txn";
+import TinyQueue from "tinyqueue";
 import { queryError } from "../query-error.ts";
 import { type SortKey } from "./sort-key.ts";
 import { type Comparator } from "./top-k.ts";
@@ -270,37 +271,16 @@ export async function* mergeRuns(
   compare: Comparator<SortPlace>,
   { skip, turns }: { readonly skip: number; readonly turns: Turns },
 ): AsyncGenerator<SortEntry, void, undefined> {
-  const isBefore = (left: EntrySource, right: EntrySource): boolean =>
-    compare(left.head!, right.head!) < 0;
-  const heap = sources.filter(({ head }) => head !== undefined);
-  heap.sort((left, right) => compare(left.head!, right.head!)); // a sorted list is a heap
+  const heap = new TinyQueue(
+    sources.filter(({ head }) => head !== undefined),
+    (left, right) => compare(left.head!, right.head!),
+  );
   for (let toSkip = skip; heap.length > 0; toSkip--) {
-    const top = heap[0]!;
+    const top = heap.pop()!;
     if (toSkip % 256 === 0) await turns.wait();
     if (toSkip > 0) await top.skip();
     else yield await top.take();
-    if (top.head === undefined) {
-      const last = heap.pop()!;
-      if (heap.length === 0) return;
-      if (last !== top) heap[0] = last;
-    }
-    sink(heap, isBefore);
-  }
-}
-
-/** Moves the source on top down to where it belongs. */
-function sink(
-  heap: EntrySource[],
-  isBefore: (left: EntrySource, right: EntrySource) => boolean,
-): void {
-  for (let at = 0; ;) {
-    const left = 2 * at + 1;
-    if (left >= heap.length) return;
-    const right = left + 1;
-    const first = right < heap.length && isBefore(heap[right]!, heap[left]!) ? right : left;
-    if (isBefore(heap[at]!, heap[first]!)) return;
-    [heap[at], heap[first]] = [heap[first]!, heap[at]!];
-    at = first;
+    if (top.head !== undefined) heap.push(top);
   }
 }
 

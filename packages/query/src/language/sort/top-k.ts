@@ -11,6 +11,9 @@ export type Comparator<T> = (left: T, right: T) => number;
  *
  * Cost: a comparison for an item that is refused, log2(count) for one that is kept.
  *
+ * `tinyqueue` cannot replace its top item in one pass. With it, a kept item took 160 ns of CPU time
+ * instead of 45 at a count of 10, and a sort for the newest documents keeps every item.
+ *
  *   A binary heap, the last item on top:
  *   1. heap[i] comes after heap[2i + 1] and heap[2i + 2], or equals them.
  *   2. heap.length is at most `count`.
