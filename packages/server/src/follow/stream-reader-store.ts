@@ -72,7 +72,7 @@ export class StreamReaderStore {
     this.accounts = accounts;
     this.engine = engine;
     this.tail = this.#newTail();
-    state.onReplaced(async () => {
+    state.onReplaced = async () => {
       const before = this.engine;
       // Until the new engine is open, `version` reports 0. The commits in the old tail may not belong to the timelines
       // of the new store.
@@ -80,7 +80,7 @@ export class StreamReaderStore {
       this.engine = await openReader({ environment: deps.environment, state });
       this.tail = this.#newTail();
       await before.close();
-    });
+    };
   }
 
   /** @throws {KvsError} as `ReplicaState.open`. */

@@ -34,9 +34,7 @@ const NAME_LENGTH_MAX = 64;
 export function parseClusterNodes(text: string, nodeName: string | undefined): ClusterOptions {
   const entries = text.split(",").map((entry) => entry.trim());
   if (entries.length > NODES_MAX) {
-    throw badClusterError(
-      `a cluster can have at most ${NODES_MAX} nodes, but got ${entries.length}`,
-    );
+    throw badCluster(`a cluster can have at most ${NODES_MAX} nodes, but got ${entries.length}`);
   }
   const nodes = entries.map(parseNode);
   requireDistinct(nodes, "name", ({ name }) => name);
@@ -51,7 +49,7 @@ export function addressOf(host: string, port: number): string {
 
 function parseNode(entry: string): ClusterNode {
   if (entry === "") {
-    throw badClusterError(
+    throw badCluster(
       "the node list has an empty entry; use name=host:port, with a comma between nodes",
     );
   }
@@ -60,7 +58,7 @@ function parseNode(entry: string): ClusterNode {
   const address = at === -1 ? entry : entry.slice(at + 1).trim();
   const { host, port } = parseAddress(address);
   if (at !== -1 && !isName(name)) {
-    throw badClusterError(
+    throw badCluster(
       `invalid node name "${name}": it must have 1 to ${NAME_LENGTH_MAX} letters, digits, "_", "-" or "."`,
     );
   }
@@ -75,14 +73,12 @@ function parseNode(entry: string): ClusterNode {
 export function parseAddress(address: string): Omit<ClusterNode, "name"> {
   const match = /^(\[[0-9A-Fa-f:.]+\]|[^[\]:\s=]+):(\d+)$/.exec(address);
   if (match === null) {
-    throw badClusterError(
-      `invalid address "${address}": it must be host:port, such as 10.0.0.1:5000`,
-    );
+    throw badCluster(`invalid address "${address}": it must be host:port, such as 10.0.0.1:5000`);
   }
   const [, host = "", digits = ""] = match;
   const port = Number(digits);
   if (port < 1 || port > 65_535) {
-    throw badClusterError(`invalid port ${digits}: a node's port must be from 1 to 65535`);
+    throw badCluster(`invalid port ${digits}: a node's port must be from 1 to 65535`);
   }
   return { host: host.startsWith("[") ? host.slice(1, -1) : host, port };
 }
@@ -100,7 +96,7 @@ function requireDistinct(
   for (const node of nodes) {
     const value = of(node);
     if (seen.has(value)) {
-      throw badClusterError(`two nodes have the ${what} ${value}; each node must have its own`);
+      throw badCluster(`two nodes have the ${what} ${value}; each node must have its own`);
     }
     seen.add(value);
   }
@@ -110,7 +106,7 @@ function chooseName(nodes: readonly ClusterNode[], nodeName: string | undefined)
   const names = nodes.map(({ name }) => name);
   if (nodeName === undefined) {
     if (nodes.length === 1) return names[0]!;
-    throw badClusterError(
+    throw badCluster(
       `cannot tell which of the listed nodes this is; set --node-id to one of ${names.join(", ")}`,
     );
   }
@@ -118,9 +114,9 @@ function chooseName(nodes: readonly ClusterNode[], nodeName: string | undefined)
   const closest = closestName(nodeName, names);
   const hint =
     closest === undefined ? `the nodes are ${names.join(", ")}` : `did you mean ${closest}?`;
-  throw badClusterError(`unknown node ${nodeName}; ${hint}`);
+  throw badCluster(`unknown node ${nodeName}; ${hint}`);
 }
 
-function badClusterError(message: string): Error {
+function badCluster(message: string): Error {
   return serverError("SERVER_BAD_CLUSTER", message);
 }

@@ -1,7 +1,7 @@
 import { BASELINE_FORMAT, FIRST_FORMAT, newestFormat } from "@kvs/codec/internal";
 import { type Environment, Mutex, ignoreFailure, isKvsError, sleep } from "@kvs/env/internal";
 import { type NodeRecord, notLeader, protocolError } from "@kvs/protocol/internal";
-import { type NodeId, type RaftNode, membersOf } from "@kvs/raft/internal";
+import { type NodeFormats, type NodeId, type RaftNode, membersOf } from "@kvs/raft/internal";
 import { isOnlyReading } from "@kvs/txn/internal";
 import { type Fence } from "./fence.ts";
 import { type MembershipStore } from "./membership/membership-store.ts";
@@ -170,7 +170,7 @@ export class FormatGate {
   }
 
   /** Waits until every member has reported a format that is new enough. */
-  async #untilAll(format: number, pick: (formats: Formats) => number): Promise<void> {
+  async #untilAll(format: number, pick: (formats: NodeFormats) => number): Promise<void> {
     const { environment, node, roster } = this.#deps;
     const { clock } = environment;
     const { term } = node.core;
@@ -236,7 +236,7 @@ export class FormatGate {
   #membersBelow(
     format: number,
     members: readonly NodeRecord[],
-    pick: (formats: Formats) => number,
+    pick: (formats: NodeFormats) => number,
     since = 0,
   ): MissingMember[] {
     const { node, roster } = this.#deps;
@@ -250,23 +250,14 @@ export class FormatGate {
     return missing;
   }
 
-  /** @param since Only reports after this round of heartbeats count. */
-  #formatsOf(id: NodeId, since: number): Formats {
+  /** Returns what a member has reported after the heartbeat round `since`, or else zeros. */
+  #formatsOf(id: NodeId, since: number): NodeFormats {
     const { state } = this.#deps.node.core;
     if (id === state.self) return state.formats;
     const progress = state.leading?.peers.get(id);
     if (progress === undefined || progress.ackedRound <= since) return { newest: 0, current: 0 };
     return { newest: progress.newestFormat, current: progress.format };
   }
-}
-
-/**
- * The newest format that a member's program and its stream readers know, and the format of its data. Both are 0 until the member has
- * answered.
- */
-interface Formats {
-  readonly newest: number;
-  readonly current: number;
 }
 
 /** A member has answered no round of heartbeats after `round` in `term`. The wait for it began at `sinceMs`. */

@@ -127,7 +127,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     });
     this.condition = state.condition;
     state.condition.onChange(() => this.leadership.followRole());
-    state.onReplaced(() => this.#reopenReader());
+    state.onReplaced = () => this.#reopenReader();
     this.#keepContact();
   }
 

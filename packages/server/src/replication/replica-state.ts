@@ -82,6 +82,8 @@ export class ReplicaState {
    * were called every time, two damaged voters would keep handing leadership to each other.
    */
   onDamagedSnapshot: (() => void) | undefined;
+  /** Called when there is a new store, before anything is applied to it. */
+  onReplaced: () => Promise<void> = () => Promise.resolve();
   /** The bytes of all copies that `replace` has read so far. */
   restoredBytes = 0;
   readonly #deps: ReplicaStateDependencies;
@@ -89,7 +91,6 @@ export class ReplicaState {
   #store: Store;
   #retire: () => void;
   #timelinesNote: TimelinesNote | undefined;
-  #onReplaced: () => Promise<void> = () => Promise.resolve();
 
   private constructor(
     deps: ReplicaStateDependencies,
@@ -176,11 +177,6 @@ export class ReplicaState {
     this.#timelinesNote = note;
   }
 
-  /** @param listener Called when there is a new store, before anything is applied to it. */
-  onReplaced(listener: () => Promise<void>): void {
-    this.#onReplaced = listener;
-  }
-
   /**
    * Returns a hot copy of the store. It has every commit that is applied at the call, and may have some that are
    * applied while it is read.
@@ -257,7 +253,7 @@ export class ReplicaState {
     this.#retire();
     this.#retire = retire;
     try {
-      await this.#onReplaced();
+      await this.onReplaced();
     } finally {
       await oldStore.close().catch((error: unknown) => this.#warnOfOldStore(error));
     }

@@ -190,7 +190,7 @@ export const mutants = [
     id: "server.keep-old-reader",
     breaks: "reads go on in the store that a snapshot has replaced",
     file: "packages/server/src/replication/replica-access.ts",
-    find: "state.onReplaced(() => this.#reopenReader());",
+    find: "state.onReplaced = () => this.#reopenReader();",
     replace: "",
     tests: {
       "packages/server/test/replication/node-data.slow.test.ts":

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, crc32 } from "@kvs/codec";
-import { type Environment, assert, readFullyAt } from "@kvs/env/internal";
+import { type Environment, assert, readFile } from "@kvs/env/internal";
 import { type Timestamp, replaceFile, timestampFromMs } from "@kvs/txn/internal";
 import { serverError } from "../../base/server-error.ts";
 import { type Command } from "../command.ts";
@@ -271,20 +271,12 @@ export class SessionFile {
 
   /** @throws {KvsError} `SERVER_DAMAGED_NODE`; errors of the disk. */
   async load(table: SessionTable): Promise<void> {
-    const { disk } = this.#environment;
-    if (!(await this.exists())) return;
-    const file = await disk.open(this.#path, { readOnly: true });
-    try {
-      const bytes = new Uint8Array(await file.size());
-      if (bytes.length <= CHECKSUM_BYTES) throw this.#damagedError();
-      await readFullyAt(file, bytes, 0);
-      const content = bytes.subarray(CHECKSUM_BYTES);
-      const checksum = new DataView(bytes.buffer).getUint32(0, true);
-      if (checksum !== crc32(content)) throw this.#damagedError();
-      table.restore(content);
-    } finally {
-      await file.close();
-    }
+    const bytes = await readFile(this.#environment.disk, this.#path);
+    if (bytes === undefined) return;
+    if (bytes.length <= CHECKSUM_BYTES) throw this.#damagedError();
+    const content = bytes.subarray(CHECKSUM_BYTES);
+    if (new ByteReader(bytes).u32() !== crc32(content)) throw this.#damagedError();
+    table.restore(content);
   }
 
   get #path(): string {
