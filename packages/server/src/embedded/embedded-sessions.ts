@@ -86,7 +86,6 @@ export class EmbeddedSessions {
           return typeof known === "number" ? known : undefined;
         },
         isClaimed: (write) => this.#sessionOf(write).writes.has(write.sequence),
-        release: () => undefined, // a proposal that fails removes itself
       },
       untilDecided: (write) => this.#settle(write),
       cancel: (write) => this.#settle(write, true),

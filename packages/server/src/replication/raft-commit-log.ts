@@ -185,15 +185,18 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     const timestamp = this.#nextTimestamp();
     this.claims.cancel(write, timestamp);
     this.#barrier = undefined;
-    await this.#proposeEmpty(timestamp, write);
+    try {
+      await this.#proposeEmpty(timestamp, write);
+    } catch (error) {
+      if (isKvsError(error) && error.outcome === "none") this.claims.release(write);
+      throw error;
+    }
   }
 
   /** If Raft refuses the cancellation, it is tried again before the session's next write. */
   #cancelInBackground(write: NumberedWrite): void {
     this.cancel(write).catch((error: unknown) => {
       if (!isKvsError(error)) throw error;
-      if (error.outcome !== "none") return;
-      this.claims.release(write);
       if (this.claims.canPropose(write)) this.noEffectWrites.cancelBeforeNext(write);
     });
   }

@@ -15,7 +15,7 @@ export interface ResultRules<T> {
 
 /** What retries need from a commit log. `RaftCommitLog` and `WriteClaims` explain the members. */
 export interface SessionLog {
-  readonly claims: Pick<WriteClaims, "find" | "isClaimed" | "release">;
+  readonly claims: Pick<WriteClaims, "find" | "isClaimed">;
   readonly noEffectWrites: Pick<NoEffectWrites, "end">;
   cancel(write: NumberedWrite): Promise<void>;
   untilDecided(write: NumberedWrite): Promise<void>;
@@ -119,9 +119,7 @@ async function awaitCopyInFlight(
   write: NumberedWrite,
 ): Promise<Timestamp | undefined> {
   await log.untilDecided(write);
-  const version = log.claims.find(write);
-  if (version === undefined) log.claims.release(write);
-  return version;
+  return log.claims.find(write);
 }
 
 /** @param outcome `unknown` if an earlier response was lost. */

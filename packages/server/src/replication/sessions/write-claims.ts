@@ -97,7 +97,7 @@ export class WriteClaims {
     return this.#claims.get(session)?.sequences.includes(sequence) === true;
   }
 
-  /** Removes a write's claim. Call it only when the proposed copy is certain to have had no effect. */
+  /** Removes one claim of a write. Only its proposer may, once the proposal certainly failed. */
   release({ session, sequence }: NumberedWrite): void {
     const claims = this.#claims.get(session);
     const at = claims?.sequences.indexOf(sequence) ?? -1;
