@@ -99,21 +99,11 @@ export class WatchedBudget extends MemoryBudget {
     this.#process = watched;
   }
 
-  override tryTake(bytes: number, owner?: string): boolean {
-    const isTaken = super.tryTake(bytes, owner);
-    if (isTaken) this.#note(bytes);
-    return isTaken;
-  }
-
-  override charge(bytes: number, owner?: string): void {
-    super.charge(bytes, owner);
-    this.#note(bytes);
-  }
-
-  override give(bytes: number, owner?: string): void {
-    super.give(bytes, owner);
-    this.#note(bytes);
-    if (bytes >= LONG_BYTES) this.#releasedBytes += bytes; // after the look: the caller still holds them
+  protected override onChange(bytes: number): void {
+    if (Math.abs(bytes) < LONG_BYTES) return;
+    this.#movedBytes += Math.abs(bytes);
+    if (this.#movedBytes >= LOOK_BYTES) this.lookNearEnd();
+    if (bytes < 0) this.#releasedBytes -= bytes; // after the look: the caller still holds them
   }
 
   /** Collects garbage if that is due, and if at most so much of the group is free. */
@@ -205,12 +195,6 @@ export class WatchedBudget extends MemoryBudget {
       return isCollectionDue(freeBytes, garbageBytes, { groupBytes, heapUsed });
     // Only a collection can lead to an eviction, so any growth counts now: sockets take memory outside the heap and the buffers.
     return Math.max(garbageBytes, rss - this.#leastResidentBytes) >= GARBAGE_BYTES / 2;
-  }
-
-  #note(bytes: number): void {
-    if (bytes < LONG_BYTES) return;
-    this.#movedBytes += bytes;
-    if (this.#movedBytes >= LOOK_BYTES) this.lookNearEnd();
   }
 }
 

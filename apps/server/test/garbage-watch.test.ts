@@ -31,10 +31,10 @@ function afterRequests(requestBytes: number, kind: "buffers" | "texts", diesYoun
     },
   });
   for (let request = 0; request < 100; request++) {
-    expect(budget.tryTake(requestBytes)).toBe(true);
+    const held = budget.tryTake(requestBytes)!;
     garbage += requestBytes;
     seen.peakMb = Math.max(seen.peakMb, 300 + garbage / MIB);
-    budget.give(requestBytes);
+    held.release();
   }
   return seen;
 }
@@ -68,8 +68,7 @@ test("a group that stays full is collected less and less often", () => {
   });
 
   for (let request = 0; request < 320; request++) {
-    budget.charge(8 * MIB);
-    budget.give(8 * MIB);
+    budget.charge(8 * MIB).release();
   }
 
   expect(collections).toBeGreaterThan(5);

@@ -51,6 +51,7 @@ export { IndexCaches } from "./index-caches.ts";
 export { MemoryBudget, type QueueName } from "./memory-budget.ts";
 export { MemoryDisk } from "./memory-disk.ts";
 export { Mutex } from "./mutex.ts";
+export { type Reservation } from "./reservation.ts";
 export {
   type Arrival,
   type CertificateChain,

@@ -63,8 +63,10 @@ export {
 } from "./network.ts";
 export { NonceSequence } from "./nonce-sequence.ts";
 export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
+export { POOLS, poolSize } from "./pools.ts";
 export { pick, randomId, shuffle } from "./random.ts";
 export { RELEASE } from "./release.ts";
+export { Semaphore, type Slot } from "./semaphore.ts";
 export { parseShortcuts, shortcutNames, shortcutsOf } from "./shortcuts.ts";
 export { formatSize, sizeBytesOf } from "./size.ts";
 export { readFile, replaceFile } from "./small-files.ts";

@@ -2,6 +2,8 @@ import { assert } from "./assert.ts";
 import { type CancelSignal, CancelSource, throwIfCanceled } from "./cancel-signal.ts";
 import { type Clock, type Timer } from "./clock.ts";
 import { KvsError } from "./kvs-error.ts";
+import { POOLS, type PoolName, poolSize } from "./pools.ts";
+import { type Ledger, Reservation, type ReservationQuota } from "./reservation.ts";
 import { SUBJECT_SHARE, SubjectTurns, groupOfOwner } from "./subjects.ts";
 
 /** Somebody who waits for room. */
@@ -31,14 +33,10 @@ interface Patience {
   readonly queue?: QueueName;
 }
 
-/** The part of a budget that an owner may hold of what the other owners leave, unless the budget names another. */
-const SHARE = 1 / 2;
-
 /**
- * A shared pool that limits the total memory of requests, responses, transactions and sorts. It can
- * also limit a number of items, by counting each item as one byte. Per-request limits alone do not
- * protect the process: a thousand connections can exhaust its memory while each stays within its
- * limit.
+ * A shared pool that limits the total memory of requests, responses, transactions or sorts. pools.ts
+ * declares all pools. Per-request limits alone do not protect the process: a thousand connections
+ * can exhaust its memory while each stays within its limit.
  *
  * 1. An *owner* is a tenant or an account, named as it appears in messages. An owner may hold only
  *    a fraction of what the others leave free, its *share*, so some capacity remains for any number
@@ -47,10 +45,10 @@ const SHARE = 1 / 2;
  *    waiter whose turn it is blocks all others, so small requests cannot starve a large one. A
  *    waiter that is blocked by its own owner's usage gets no turn, and blocks only that owner.
  * 3. Only a task that holds nothing may wait. Two tasks that each hold half of the pool and wait
- *    for more would deadlock. A task that needs more than it holds calls `tryTake`, and spills to
- *    disk or gives up if that fails.
- * 4. Every reserved byte must be released exactly once, under the same owner, in parts of any size.
- *    No state is kept for an owner that holds nothing and is not waiting.
+ *    for more would deadlock. A task that needs more than it holds calls `Reservation.tryAdd`, and
+ *    spills to disk or gives up if that fails.
+ * 4. Every `Reservation` must be released. No state is kept for an owner that holds nothing and is
+ *    not waiting.
  * 5. Use `charge` for memory that is already allocated, or for work that frees memory. It may
  *    exceed the limit and the share, and others then wait longer.
  * 6. Memory that is held for only one step of work is granted in turns, but does not count against
@@ -73,6 +71,11 @@ export class MemoryBudget {
    */
   onExhausted: (() => void) | undefined = undefined;
   readonly #share: number;
+  readonly #parent: MemoryBudget | undefined;
+  readonly #ledger: Ledger = {
+    hasRoom: (bytes, owner) => !this.hasWaiters(owner) && this.fits(bytes, owner),
+    add: (bytes, owner) => this.#change(bytes, owner),
+  };
   readonly #heldBytes = new Map<string, number>();
   /** By `Waiting.group`, in the order of their turns. No entry is empty. */
   readonly #groups = new Map<QueueName, GroupQueues>();
@@ -82,12 +85,22 @@ export class MemoryBudget {
   #usedBytes = 0;
   #givenBytes = 0;
 
-  /** @param share The fraction of the capacity left by other owners that one owner may hold. */
-  constructor(limitBytes: number, share: number = SHARE) {
+  /**
+   * `new MemoryBudget(limitBytes)` creates the request memory of a process.
+   *
+   * @param pool The name of a row in pools.ts, or the size of the request memory in bytes.
+   * @param basis The request memory, if the process has one, from which the row derives the pool's
+   *   size and parent. A number replaces the size in the row.
+   */
+  constructor(pool: PoolName | number, basis?: MemoryBudget | number) {
+    const name = typeof pool === "number" ? "requests" : pool;
+    const given = typeof pool === "number" ? pool : basis;
+    const limitBytes = typeof given === "number" ? given : poolSize(name, given?.limitBytes);
     assert(Number.isSafeInteger(limitBytes) && limitBytes > 0, "a budget has room for something");
-    assert(share > 0 && share <= 1, "a share is a part of the budget");
+    const { parent, share = 1 } = POOLS[name];
     this.limitBytes = limitBytes;
     this.#share = share;
+    this.#parent = parent !== undefined && typeof given === "object" ? given : undefined;
   }
 
   get usedBytes(): number {
@@ -119,9 +132,10 @@ export class MemoryBudget {
 
   /**
    * Returns how much an owner may hold now. The share shrinks as others reserve memory, but
-   * existing reservations are never revoked.
+   * existing reservations are never revoked. Without an owner, it returns the limit.
    */
-  shareOf(owner: string): number {
+  shareOf(owner: string | undefined): number {
+    if (owner === undefined) return this.limitBytes;
     const group = groupOfOwner(owner);
     const freeBytes =
       group === undefined
@@ -160,22 +174,17 @@ export class MemoryBudget {
     return queues !== undefined && (queues.has(owner) || this.#nextOfGroup(queues) !== undefined);
   }
 
-  /**
-   * Reserves `bytes` if they fit and no other caller is waiting ahead of this one. Returns whether
-   * the reservation was made.
-   */
-  tryTake(bytes: number, owner?: string): boolean {
+  /** Reserves `bytes` if they fit and no other caller is waiting ahead of this one. */
+  tryTake(bytes: number, owner?: string): Reservation | undefined {
     assert(isSize(bytes), "a size is a safe integer of at least 0");
-    if (this.hasWaiters(owner) || !this.fits(bytes, owner)) return false;
-    this.#add(bytes, owner);
-    return true;
+    return this.#ledger.hasRoom(bytes, owner) ? this.charge(bytes, owner) : undefined;
   }
 
-  /** Reserves `bytes` unconditionally, even if that exceeds the limit. */
-  charge(bytes: number, owner?: string): void {
-    assert(isSize(bytes), "a size is a safe integer of at least 0");
-    this.#add(bytes, owner);
-    if (this.#isBlocked) this.#admit(); // the waiter whose turn it was may be beyond its share now
+  /** Reserves `bytes` unconditionally, even if that exceeds the limit, the share or the quota. */
+  charge(bytes: number, owner?: string, quota?: ReservationQuota): Reservation {
+    const reservation = new Reservation(this.#ledger, 0, owner, quota);
+    reservation.add(bytes);
+    return reservation;
   }
 
   /**
@@ -186,15 +195,15 @@ export class MemoryBudget {
    * @throws {KvsError} `MEMORY_LIMIT` if the request can never fit, or the signal's reason if the
    *   caller cancels. Nothing is reserved in either case.
    */
-  take(bytes: number, signal?: CancelSignal, owner?: string): Promise<void> {
+  take(bytes: number, signal?: CancelSignal, owner?: string): Promise<Reservation> {
     return this.#take(bytes, signal, owner, owner);
   }
 
   /**
    * Reserves `bytes` like `take`, but waits in the given queue. Queues are served in round-robin
-   * order. The reservation has no owner, so do not pass one when you release it.
+   * order. The reservation has no owner.
    */
-  takeInTurn(bytes: number, queue: QueueName): Promise<void> {
+  takeInTurn(bytes: number, queue: QueueName): Promise<Reservation> {
     return this.#take(bytes, undefined, undefined, queue);
   }
 
@@ -203,10 +212,11 @@ export class MemoryBudget {
     signal: CancelSignal | undefined,
     owner: string | undefined,
     queueName: QueueName,
-  ): Promise<void> {
+  ): Promise<Reservation> {
     throwIfCanceled(signal);
     if (bytes > this.limitBytes) throw memoryLimit(bytes, this.limitBytes);
-    if (this.tryTake(bytes, owner)) return;
+    const reservation = this.tryTake(bytes, owner);
+    if (reservation !== undefined) return reservation;
     await new Promise<void>((resolve, reject) => {
       const canceled = (): void => {
         this.#dequeue(waiting);
@@ -226,13 +236,17 @@ export class MemoryBudget {
       signal?.addEventListener("abort", canceled);
       if (!this.#isBlocked) this.#admit();
     });
+    return new Reservation(this.#ledger, bytes, owner);
   }
 
   /**
    * Reserves `bytes` as soon as they fit, or regardless of the limit once `isVain` reports that
    * waiting will not help. `isVain` is called immediately, and then every `lookMs`.
    */
-  async takeUnlessVain(bytes: number, { clock, lookMs, isVain, queue }: Patience): Promise<void> {
+  async takeUnlessVain(
+    bytes: number,
+    { clock, lookMs, isVain, queue }: Patience,
+  ): Promise<Reservation> {
     const patience = new CancelSource();
     let timer: Timer | undefined;
     const look = (): void => {
@@ -241,10 +255,10 @@ export class MemoryBudget {
     };
     look();
     try {
-      await this.#take(bytes, patience.signal, undefined, queue);
+      return await this.#take(bytes, patience.signal, undefined, queue);
     } catch {
       assert(patience.signal.aborted, "what is longer than the budget asks for all of it");
-      this.charge(bytes);
+      return this.charge(bytes);
     } finally {
       timer?.cancel();
     }
@@ -264,9 +278,18 @@ export class MemoryBudget {
   give(bytes: number, owner?: string): void {
     const heldBytes = owner === undefined ? this.#usedBytes : this.heldBy(owner);
     assert(isSize(bytes) && bytes <= heldBytes, "what is given back was taken");
-    this.#add(-bytes, owner);
-    this.#givenBytes += bytes;
-    if (this.#waitingCount > 0) this.#admit();
+    this.#change(-bytes, owner);
+  }
+
+  /** A hook for the memory monitor. It is called when a reservation has grown or shrunk by `bytes`. */
+  protected onChange?(bytes: number): void;
+
+  #change(bytes: number, owner: string | undefined): void {
+    this.#add(bytes, owner);
+    if (bytes < 0) this.#givenBytes -= bytes;
+    // After a charge, the waiter whose turn it was may be beyond its share.
+    if (bytes < 0 ? this.#waitingCount > 0 : this.#isBlocked) this.#admit();
+    this.onChange?.(bytes);
   }
 
   /** In the same call as the room appears: nobody can slip in between. */
@@ -336,6 +359,7 @@ export class MemoryBudget {
       if (heldBytes === 0) this.#heldBytes.delete(name);
       else this.#heldBytes.set(name, heldBytes);
     }
+    if (this.#parent !== undefined) this.#parent.#change(bytes, undefined);
   }
 }
 

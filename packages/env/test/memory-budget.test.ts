@@ -5,29 +5,28 @@ import { settle } from "./hand-clock.ts";
 
 test("room is taken while there is some, and can be taken again once given back", () => {
   const budget = new MemoryBudget(100);
-  expect([budget.tryTake(60), budget.tryTake(41), budget.tryTake(40)]).toEqual([true, false, true]);
+  const taken = [60, 41, 40].map((bytes) => budget.tryTake(bytes));
+  expect(taken.map((each) => each?.bytes)).toEqual([60, undefined, 40]);
   expect(budget.usedBytes).toBe(100);
-  budget.give(60);
-  budget.give(40);
+  for (const each of taken) each?.release();
   expect(budget.usedBytes).toBe(0);
-  expect(() => budget.give(1)).toThrow("what is given back was taken");
 });
 
 test("those who wait are served in their order, a large one before the small ones after it", async () => {
   const budget = new MemoryBudget(100);
   const order: string[] = [];
-  await budget.take(80);
-  const large = budget.take(90).then(() => order.push("large"));
+  const first = await budget.take(80);
+  const large = budget.take(90).finally(() => order.push("large"));
   const small = budget.take(20).then(() => order.push("small"));
-  expect(budget.tryTake(1)).toBe(false);
+  expect(budget.tryTake(1)).toBeUndefined();
   await settle();
   expect([order, budget.waitingCount]).toEqual([[], 2]);
 
-  budget.give(80);
-  await large;
+  first.release();
+  const second = await large;
   await settle();
   expect([order, budget.usedBytes]).toEqual([["large"], 90]);
-  budget.give(90);
+  second.release();
   await small;
   expect([order, budget.usedBytes]).toEqual([["large", "small"], 20]);
 });
@@ -44,7 +43,7 @@ test("what can never fit is refused at once, for good", async () => {
 
 test("who gives up takes nothing, and lets those behind it go on", async () => {
   const budget = new MemoryBudget(100);
-  await budget.take(50);
+  const first = await budget.take(50);
   const source = new CancelSource();
   const large = budget.take(60, source.signal);
   const small = budget.take(30);
@@ -53,52 +52,53 @@ test("who gives up takes nothing, and lets those behind it go on", async () => {
   await small;
   expect([budget.usedBytes, budget.waitingCount]).toEqual([80, 0]);
   await expect(budget.take(1, source.signal)).rejects.toThrow("gone");
-  budget.give(80);
+  first.release();
+  (await small).release();
   expect(budget.usedBytes).toBe(0);
 });
 
 test("who waits for the longest is let in without room if nobody will give any", async () => {
   const budget = new MemoryBudget(100);
-  budget.charge(50);
+  const held = budget.charge(50);
   const first = budget.take(60);
   const second = budget.take(10);
   budget.admitFirst();
   await first;
   expect([budget.usedBytes, budget.waitingCount]).toEqual([110, 1]);
-  budget.give(60);
-  await second;
-  budget.give(60);
+  (await first).release();
+  (await second).release();
+  held.release();
   budget.admitFirst();
   expect([budget.usedBytes, budget.waitingCount]).toEqual([0, 0]);
 });
 
 test("what exists already counts, though there is no room: others wait for longer", async () => {
   const budget = new MemoryBudget(100);
-  budget.charge(150);
+  const held = budget.charge(150);
   let isAdmitted = false;
   const waiting = budget.take(10).then(() => (isAdmitted = true));
 
-  budget.give(50);
+  held.resize(100);
   await Promise.resolve();
   expect([budget.usedBytes, isAdmitted]).toEqual([100, false]);
 
-  budget.give(10);
+  held.resize(90);
   await waiting;
   expect(budget.usedBytes).toBe(100);
 });
 
 test("an owner may hold half of what the others leave, so room is left after many owners", () => {
   const budget = new MemoryBudget(1000);
+  const held = new Map(["a", "b", "c", "d"].map((owner) => [owner, budget.charge(0, owner)]));
   const fill = (owner: string): number => {
-    while (budget.tryTake(1, owner));
+    while (held.get(owner)!.tryAdd(1));
     return budget.heldBy(owner);
   };
 
   expect(["a", "b", "c", "d"].map(fill)).toEqual([500, 250, 125, 63]);
 
   expect([budget.fits(0, "a"), budget.fits(0, "e"), budget.fits(62)]).toEqual([false, true, true]);
-  expect(() => budget.give(64, "d")).toThrow("what is given back was taken");
-  budget.give(500, "a");
+  held.get("a")!.release();
   expect([budget.heldBy("a"), fill("b")]).toEqual([0, 406]);
 });
 
@@ -106,14 +106,14 @@ test("owners that wait take turns", async () => {
   const budget = new MemoryBudget(1);
   const order: string[] = [];
   const use = async (owner: string): Promise<void> => {
-    await budget.take(1, undefined, owner);
+    const turn = await budget.take(1, undefined, owner);
     order.push(owner);
-    budget.give(1, owner);
+    turn.release();
   };
-  budget.charge(1);
+  const first = budget.charge(1);
   const uses = ["a", "a", "a", "b", "b", "c"].map(use);
 
-  budget.give(1);
+  first.release();
   await Promise.all(uses);
 
   expect(order.join("")).toBe("abcaba");
@@ -121,17 +121,17 @@ test("owners that wait take turns", async () => {
 
 test("an owner that waits because of what it holds itself holds up nobody else", async () => {
   const budget = new MemoryBudget(100);
-  await budget.take(70, undefined, "loud");
-  budget.charge(10, "large");
+  const loud = await budget.take(70, undefined, "loud");
+  const large = budget.charge(10, "large");
   const waits = [budget.take(1, undefined, "loud"), budget.take(95, undefined, "large")];
 
   budget.admitFirst();
 
-  expect([budget.waitingCount, budget.tryTake(5, "quiet")]).toEqual([2, true]);
-  budget.give(5, "quiet");
-  budget.give(10, "large");
-  expect(budget.tryTake(5, "quiet")).toBe(false);
-  budget.give(70, "loud");
+  expect(budget.waitingCount).toBe(2);
+  budget.tryTake(5, "quiet")!.release();
+  large.release();
+  expect(budget.tryTake(5, "quiet")).toBeUndefined();
+  loud.release();
   await Promise.all(waits);
   expect([budget.heldBy("loud"), budget.heldBy("large")]).toEqual([1, 95]);
 });
@@ -154,14 +154,14 @@ test("a waiter loses its turn when its owner is charged beyond its share", async
 test("queues without a share take turns, and each may use all of the room", async () => {
   const budget = new MemoryBudget(100);
   const order: string[] = [];
-  budget.charge(100);
+  const first = budget.charge(100);
 
   const steps = ["loud", "loud", "loud", "quiet"].map(async (queue) => {
-    await budget.takeInTurn(100, queue);
+    const turn = await budget.takeInTurn(100, queue);
     order.push(queue);
-    budget.give(100);
+    turn.release();
   });
-  budget.give(100);
+  first.release();
   await Promise.all(steps);
 
   expect([order, budget.usedBytes]).toEqual([["loud", "quiet", "loud", "loud"], 0]);
@@ -169,23 +169,44 @@ test("queues without a share take turns, and each may use all of the room", asyn
 
 test("two long requests of one owner do not fill the budget, although the first is below its share", async () => {
   const budget = new MemoryBudget(100);
-  await budget.take(49, undefined, "loud");
+  const first = await budget.take(49, undefined, "loud");
 
   const second = budget.take(49, undefined, "loud");
 
-  expect([budget.usedBytes, budget.tryTake(10, "quiet")]).toEqual([49, true]);
-  budget.give(49, "loud");
+  expect([budget.usedBytes, budget.tryTake(10, "quiet")?.bytes]).toEqual([49, 10]);
+  first.release();
   await second;
   expect(budget.heldBy("loud")).toBe(49);
 });
 
-test("a refusal names the owner's share while the pool has room, and the limit once it is full", () => {
-  const budget = new MemoryBudget(4);
-  budget.charge(2, "loud");
-  expect(budget.reachedLimit("loud")).toEqual({ isShare: true, limit: 2 });
+test("a pool takes its size and share from its row, unless its creator gives a size", () => {
+  const writes = new MemoryBudget("transactionWrites", new MemoryBudget(900));
 
-  budget.charge(2);
+  expect([writes.limitBytes, writes.limitOf("a")]).toEqual([300, 200]);
+  expect(new MemoryBudget("searchedWrites", new MemoryBudget(2 ** 30)).limitBytes).toBe(192 << 20);
+  expect(new MemoryBudget("liveResults").limitBytes).toBe(384 << 20);
+  expect(new MemoryBudget("liveCommits", 7).limitBytes).toBe(7);
+});
 
-  expect(budget.reachedLimit("loud")).toEqual({ isShare: false, limit: 4 });
-  expect(budget.reachedLimit(undefined)).toEqual({ isShare: false, limit: 4 });
+test("a child's reservation counts in the parent without an owner, even beyond the parent's limit", async () => {
+  const requests = new MemoryBudget(100);
+  const filters = new MemoryBudget("filters", requests);
+  requests.charge(90);
+
+  const filter = filters.tryTake(20, "a")!;
+  const request = requests.take(10);
+
+  expect([filters.heldBy("a"), requests.heldBy("a"), requests.usedBytes]).toEqual([20, 0, 110]);
+  expect(requests.waitingCount).toBe(1);
+  filter.release();
+  await request;
+  expect([filters.usedBytes, requests.usedBytes]).toEqual([0, 100]);
+});
+
+test("a pool whose row has no parent does not charge the request memory", () => {
+  const requests = new MemoryBudget(900);
+
+  new MemoryBudget("transactionWrites", requests).charge(100);
+
+  expect(requests.usedBytes).toBe(0);
 });

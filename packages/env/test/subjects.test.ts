@@ -21,10 +21,11 @@ test.for(["ada", "", '" of the user "app"', "\\", '\\" of x'])(
 test("a subject may take half of what the other subjects leave of their group's share", () => {
   const budget = new MemoryBudget(800);
 
-  expect([budget.tryTake(201, BOB), budget.tryTake(200, BOB)]).toEqual([false, true]);
-  expect([budget.tryTake(101, ADA), budget.tryTake(100, ADA)]).toEqual([false, true]);
+  expect(budget.tryTake(201, BOB)).toBeUndefined();
+  const ofBob = budget.tryTake(200, BOB)!;
+  expect([budget.tryTake(101, ADA), budget.tryTake(100, ADA)?.bytes]).toEqual([undefined, 100]);
   expect([budget.limitOf(ADA), budget.heldBy(GROUP)]).toEqual([200, 300]);
-  budget.give(200, BOB);
+  ofBob.release();
   expect(budget.heldBy(GROUP)).toBe(100);
 });
 
@@ -34,7 +35,7 @@ test("any number of subjects together stay within their group's share", async ()
   for (let at = 0; at < 20; at++) void budget.take(1, undefined, subjectOwner(`${at}`, GROUP));
   await settle();
 
-  expect([budget.usedBytes, budget.tryTake(2, "the app")]).toEqual([4, true]);
+  expect([budget.usedBytes, budget.tryTake(2, "the app")?.bytes]).toEqual([4, 2]);
 });
 
 test("a subject that waits for its own share does not hold up another subject", async () => {
@@ -42,20 +43,21 @@ test("a subject that waits for its own share does not hold up another subject", 
   for (let at = 0; at < 20; at++) void budget.take(1, undefined, BOB);
   await settle();
 
-  expect([budget.heldBy(BOB), budget.tryTake(1, ADA)]).toEqual([2, true]);
+  expect([budget.heldBy(BOB), budget.tryTake(1, ADA)?.bytes]).toEqual([2, 1]);
 });
 
 test("waiting subjects take turns within the turns of their group", async () => {
   const budget = new MemoryBudget(1);
   const order: string[] = [];
-  budget.charge(1);
+  const first = budget.charge(1);
 
-  for (const name of ["bob", "bob", "bob", "ada", "app", "app"]) {
-    const queue = name === "app" ? name : new SubjectTurns(name, GROUP);
-    void budget.takeInTurn(1, queue).then(() => order.push(name));
-  }
-  for (let left = 6; left > 0; left--) budget.give(1);
-  await settle();
+  const steps = ["bob", "bob", "bob", "ada", "app", "app"].map(async (name) => {
+    const turn = await budget.takeInTurn(1, name === "app" ? name : new SubjectTurns(name, GROUP));
+    order.push(name);
+    turn.release();
+  });
+  first.release();
+  await Promise.all(steps);
 
   expect(order).toEqual(["bob", "app", "ada", "app", "bob", "bob"]);
 });

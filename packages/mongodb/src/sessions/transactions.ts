@@ -17,8 +17,9 @@ import {
   type Clock,
   FreshSet,
   KvsError,
-  MemoryBudget,
   Mutex,
+  Semaphore,
+  type Slot,
   type Timer,
   isKvsError,
   scheduleUpkeep,
@@ -31,11 +32,8 @@ import type { ServerParameters } from "../parameters.ts";
 import type { Numbering } from "./numbering.ts";
 import { TransactionDependencies } from "./transaction-parts.ts";
 
-/** Half of what a store allows: its own clients need some, too. One owner cannot take all. */
-const OPEN_MAX = 5000;
+/** One account cannot take all slots, even on a server without shares. */
 const OWNER_OPEN_MAX = 1000;
-/** Of the open transactions that other tenants and accounts leave. */
-const OPEN_SHARE = 1 / 4;
 /** Sessions that are remembered, each in some 500 bytes. */
 const SESSIONS_MAX = 10_000;
 /** MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. */
@@ -62,8 +60,7 @@ export class Transactions {
   readonly #latest = new Map<string, Transaction>();
   /** Those that have not released their database. */
   readonly #open = new FreshSet<Transaction>();
-  /** Each of those takes 1 of it. */
-  readonly #places = new MemoryBudget(OPEN_MAX, OPEN_SHARE);
+  readonly #slots = new Semaphore("mongoTransactions");
 
   constructor(clock: Clock, parameters: ServerParameters, isolation: Isolation = "serializable") {
     this.#parameters = parameters;
@@ -136,8 +133,7 @@ export class Transactions {
       const message = `transaction ${numbering.number} has already started`;
       throw mongoError("ConflictingOperationInProgress", message);
     }
-    const { shareOwner } = command.caller;
-    this.#takePlace(command.owner, shareOwner);
+    const slot = this.#takeSlot(command.owner, command.caller.shareOwner);
     const name = encodeBase64(numbering.session);
     // A driver does not say that it retries, but it does so in the same session.
     const retryOf = this.#latest.get(name)?.abortedId;
@@ -149,7 +145,8 @@ export class Transactions {
       retryable: numbering,
       options: retryOf === undefined ? options : { ...options, retryOf },
       released: () => {
-        if (this.#open.delete(transaction)) this.#places.give(1, shareOwner);
+        this.#open.delete(transaction);
+        slot.release();
       },
     });
     this.#latest.delete(name);
@@ -162,15 +159,16 @@ export class Transactions {
     return transaction;
   }
 
-  #takePlace(owner: string, shareOwner: string | undefined): void {
+  #takeSlot(owner: string, shareOwner: string | undefined): Slot {
     const isAtLimit =
       this.#open.size >= OWNER_OPEN_MAX &&
       [...this.#open].filter((each) => each.owner === owner).length >= OWNER_OPEN_MAX;
-    if (!isAtLimit && this.#places.tryTake(1, shareOwner)) return;
+    const slot = isAtLimit ? undefined : this.#slots.tryTake(shareOwner);
+    if (slot !== undefined) return slot;
     const problem =
       isAtLimit || shareOwner === undefined
         ? "too many transactions are open"
-        : `${shareOwner} has reached its limit of ${this.#places.shareOf(shareOwner)} open transactions`;
+        : `${shareOwner} has reached its limit of ${this.#slots.shareOf(shareOwner)} open transactions`;
     const message = `${problem}; commit or abort some, and try again`;
     throw mongoError("TooManyLogicalSessions", message);
   }

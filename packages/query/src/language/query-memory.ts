@@ -4,8 +4,8 @@ import { type MemoryQuota } from "@kvs/protocol";
 /** What a query uses of the budget of its process. */
 export type QueryMemory = Pick<
   MemoryBudget,
-  "limitBytes" | "usedBytes" | "waitingCount" | "tryTake" | "charge" | "give"
->;
+  "limitBytes" | "usedBytes" | "waitingCount" | "give"
+> & { tryTake(bytes: number): unknown; charge(bytes: number): unknown };
 
 /** The same memory, of which a quota counts all that is taken and given back. */
 export class CountedMemory implements QueryMemory {

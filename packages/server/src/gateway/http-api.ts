@@ -286,7 +286,7 @@ class Exchange extends ManyFields implements HttpExchange {
     const owner = throttle?.owner?.name;
     this.shareOwner = owner;
     if (!isLimited) return;
-    this.#hasPlace = this.#places.tryTake(1, owner);
+    this.#hasPlace = this.#places.tryTake(1, owner) !== undefined;
     if (this.#hasPlace) return;
     if (owner === undefined) throw noPlace();
     const message =

@@ -41,8 +41,6 @@ import { QueryQuota } from "./query-quota.ts";
 
 /** The parts of the requests, and of their bytes, that a server accepts at once. Tenants are many, and accounts often two. */
 const ADMITTED_SHARE = { ofTenant: 1 / 8, ofAccount: 1 / 2 } as const;
-/** Of the memory of queries. One query may take half of that memory, and must leave its owner room for others. */
-const QUERIES_SHARE = 3 / 4;
 
 /** A sort's file has each document and its key, so a tenant can run two sorts of all that it may store. */
 const FILES_PER_STORAGE = 4;
@@ -79,7 +77,7 @@ export class Owners {
     this.#turns = TurnBudget.of(clock);
     this.#accounts = accounts;
     this.#admission = admission;
-    this.#queries = new MemoryBudget(memory?.limitBytes ?? Number.MAX_SAFE_INTEGER, QUERIES_SHARE);
+    this.#queries = new MemoryBudget("queries", memory);
     this.idleCursors = new IdleCursors(memory, this.#queries);
   }
 

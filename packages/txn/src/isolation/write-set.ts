@@ -290,10 +290,6 @@ function compareLockKeys(a: string, b: string): number {
 
 /** Transactions that write less are bounded by their number. */
 export const FREE_BYTES: number = 64 << 10;
-/** Of the budget for requests: what open transactions may hold besides. */
-const SHARE = 1 / 3;
-/** Of that memory, for one owner. It also bounds a single transaction, so it is more than the usual half. */
-const OWNER_SHARE = 2 / 3;
 /** What a commit takes in the length of its writes: the batch, the command, and the log's record. */
 const COPIES = 3;
 /** How often a commit that waits for memory looks whether others have come to wait for its locks. */
@@ -317,7 +313,7 @@ export class WriteMemory {
   constructor(memory: MemoryBudget, clock: Clock) {
     this.#memory = memory;
     this.#clock = clock;
-    this.held = new MemoryBudget(Math.max(1, Math.floor(memory.limitBytes * SHARE)), OWNER_SHARE);
+    this.held = new MemoryBudget("transactionWrites", memory);
   }
 
   /** Runs the commit of so many bytes once there is memory for it, or others wait for the committer. */

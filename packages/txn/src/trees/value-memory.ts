@@ -64,7 +64,7 @@ export class ValueMemory implements ReaderMemory {
   /** Takes memory for a value of so many bytes, unless somebody would have to wait. Then `give` it back. */
   tryTake(valueBytes: number): boolean {
     const bytes = this.#bytesFor(valueBytes);
-    return bytes === 0 || (!this.#turns.isSpent() && this.#memory.tryTake(bytes));
+    return bytes === 0 || (!this.#turns.isSpent() && this.#memory.tryTake(bytes) !== undefined);
   }
 
   /** Takes memory as soon as there is some, and returns in a turn with time left. */

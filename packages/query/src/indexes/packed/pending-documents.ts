@@ -46,11 +46,6 @@ import { type DatabaseOf, StepMemory } from "./step-memory.ts";
 const SET_BYTES_MAX: number = 192 << 20;
 /** On a server, the part of the memory of requests that large sets in the cache may hold, and that queries may derive from their transactions' writes. */
 const SERVER_SHARE = 1 / 2;
-/**
- * The share of the memory of requests for the sets that the open queries of one owner keep. One more set may pass it. Queries
- * without an owner may keep as much as all of that memory.
- */
-const HELD_SHARE = 1 / 3;
 /** What a query derives from its transaction's writes without being counted, so that large transactions do not fail small ones. */
 const FREE_BYTES: number = 1 << 20;
 /**
@@ -131,7 +126,7 @@ export class PendingCache {
     this.#memory = requests && {
       requests,
       derived: new MemoryBudget(bytesMax),
-      held: new MemoryBudget(requests.limitBytes, HELD_SHARE),
+      held: new MemoryBudget("pendingSets", requests.limitBytes),
     };
   }
 
