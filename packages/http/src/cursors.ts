@@ -11,7 +11,7 @@ import {
 import {
   type CancelSignal,
   type Environment,
-  MemoryBudget,
+  Semaphore,
   isKvsError,
   throwIfCanceled,
 } from "@kvs/env/internal";
@@ -39,7 +39,6 @@ import { type Fields, type Schema, described, listOf, output } from "./schema.ts
 
 /** A cursor keeps a snapshot, and no connection tells that its caller has gone. */
 const IDLE_MS = 300_000;
-const NODE_CURSORS_MAX = 10_000;
 /** A page is answered with what it has, so long before the deadline of its request. */
 const LAST_STEP_MS = 10_000;
 
@@ -84,8 +83,8 @@ interface WaitingCursor extends Held {
 
 export class Cursors {
   readonly #environment: Environment;
-  /** Each cursor that waits takes 1 of it. */
-  readonly #places = new MemoryBudget(NODE_CURSORS_MAX);
+  /** Each cursor that waits holds a slot. */
+  readonly #slots = new Semaphore("httpCursors");
   readonly held: Holdings<WaitingCursor>;
 
   constructor(environment: Environment) {
@@ -158,11 +157,10 @@ export class Cursors {
   /** Many callers read a first page and never close its cursor. Refusing them would stop all their queries for minutes. */
   #makeRoom(caller: HttpCaller, owner: string | undefined): void {
     const ids = this.held.idsOf(caller);
-    if (ids.length < CURSORS_MAX && this.#places.fits(1, owner)) return;
+    if (ids.length < CURSORS_MAX && this.#slots.hasRoom(owner)) return;
     if (ids.length === 0) {
-      const problem = this.#places.fits(1)
-        ? `${owner!} has reached its limit of ${this.#places.shareOf(owner!)}`
-        : `this node has reached its limit of ${NODE_CURSORS_MAX}`;
+      const { isShare, limit } = this.#slots.reachedLimit(owner);
+      const problem = `${isShare ? owner! : "this node"} has reached its limit of ${limit}`;
       throw protocolError("TOO_MANY_CURSORS", `${problem} open HTTP cursors; try again later`);
     }
     void this.held.take(caller, ids[0]!)!.release();
@@ -180,9 +178,9 @@ export class Cursors {
 
   #waiting(cursor: OpenCursor, owner: string | undefined): WaitingCursor {
     const untilMs = this.#environment.clock.monotonicMs() + IDLE_MS;
-    this.#places.charge(1, owner);
+    const slot = this.#slots.charge(owner);
     const resume = (): OpenCursor => {
-      this.#places.give(1, owner);
+      slot.release();
       return cursor;
     };
     const isOver = (nowMs: number): boolean => nowMs >= untilMs;

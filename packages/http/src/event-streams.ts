@@ -13,10 +13,11 @@ import {
   type HttpBodyStream,
   type HttpRequest,
   type KvsError,
-  MemoryBudget,
+  Semaphore,
+  type Slot,
   isKvsError,
   sleep,
-} from "@kvs/env";
+} from "@kvs/env/internal";
 import {
   type Executor,
   type GatewayUse,
@@ -31,7 +32,6 @@ import { type Reply, errorMembers, jsonOf } from "./reply.ts";
 /** Proxies close a connection that is silent for a minute, and a reader that has gone is noticed only by writing. */
 export const HEARTBEAT_MS = 5000;
 const OWN_STREAMS_MAX = 100;
-const STREAMS_MAX = 1000;
 /** Proxies would collect the events: nginx without `no`, and those that compress without `no-transform`. */
 const HEADERS = {
   "content-type": "text/event-stream",
@@ -56,33 +56,34 @@ export interface Events {
 }
 
 export class EventStreams {
-  readonly #open = new Set<EventStream>();
-  /** Each open stream takes 1 of it. */
-  readonly #places = new MemoryBudget(STREAMS_MAX);
+  readonly #open = new Map<EventStream, Slot>();
+  readonly #slots = new Semaphore("httpStreams");
 
   /** Reads the first step before it answers, so that a missing right or a lost token gets its status. */
   async open(call: Call, events: Events): Promise<Reply> {
     const { caller, exchange } = call.asked;
     const { shareOwner } = exchange;
     const use = await caller.open(call.databaseName);
-    const ownCount = [...this.#open].filter(({ owner }) => owner === caller.owner).length;
+    const ownCount = [...this.#open.keys()].filter(({ owner }) => owner === caller.owner).length;
     const stream: EventStream = new EventStream(call.asked, use, events, () => {
-      if (this.#open.delete(stream)) this.#places.give(1, shareOwner);
+      this.#open.get(stream)?.release();
+      this.#open.delete(stream);
     });
     try {
-      if (ownCount >= OWN_STREAMS_MAX || !this.#places.fits(1)) {
+      if (ownCount >= OWN_STREAMS_MAX || !this.#slots.hasRoom()) {
         const message =
           `too many open event streams (the limit is ${OWN_STREAMS_MAX} per caller on a node, ` +
-          `and ${STREAMS_MAX} per node); close some`;
+          `and ${this.#slots.limit} per node); close some`;
         throw httpError("HTTP_TOO_MANY_STREAMS", message);
       }
-      if (!this.#places.tryTake(1, shareOwner)) {
+      const slot = this.#slots.tryTake(shareOwner);
+      if (slot === undefined) {
         const message =
-          `${shareOwner!} has reached its limit of ${this.#places.shareOf(shareOwner!)} ` +
+          `${shareOwner!} has reached its limit of ${this.#slots.shareOf(shareOwner)} ` +
           "event streams on this node; close some";
         throw httpError("HTTP_TOO_MANY_STREAMS", message);
       }
-      this.#open.add(stream);
+      this.#open.set(stream, slot);
       await stream.start();
     } catch (error) {
       stream.close();
@@ -92,7 +93,7 @@ export class EventStreams {
   }
 
   close(): void {
-    for (const stream of this.#open) stream.close();
+    for (const stream of this.#open.keys()) stream.close();
   }
 }
 

@@ -26,8 +26,6 @@ import {
 import type { IncomingMessage } from "node:http";
 import { oneEachTurn, setImmediate } from "../real-timers.ts";
 
-/** Bytes of all long bodies held at once: four of the longest. */
-const BODIES_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
 /** Bytes of the short bodies that are still arriving, while long ones leave them nothing. */
 const UNOWNED_MAX_BYTES = HTTP_BODY_MAX_BYTES;
 /** Their number: as many as a port handles requests at once. */
@@ -52,7 +50,7 @@ export type ReadBody =
   | Exclude<UnreadBody, { readonly type: "arriving" }>;
 
 export class RequestBodies {
-  readonly #long = new MemoryBudget(BODIES_MAX_BYTES);
+  readonly #long = new MemoryBudget("httpBodies");
   /** What each counts as, the oldest first. */
   readonly #unowned = new Map<ArrivingBody, number>();
   #unownedBytes = 0;
@@ -89,15 +87,14 @@ export class RequestBodies {
   async #readLong(reader: ArrivingBody, allowance: BodyAllowance): Promise<ReadBody> {
     const { owner } = allowance;
     const bytesMax = Math.min(allowance.bytesMax, HTTP_BODY_MAX_BYTES);
-    let heldBytes = 0;
+    const held = this.#long.charge(0, owner);
     const holdAll = (): boolean => {
       const { seenBytes } = reader;
-      if (seenBytes > bytesMax || !this.#long.tryTake(seenBytes - heldBytes, owner)) return false;
-      heldBytes = seenBytes;
+      if (seenBytes > bytesMax || !held.tryAdd(seenBytes - held.bytes)) return false;
       this.#evictUnowned();
       return true;
     };
-    const release = (): void => this.#long.give(heldBytes, owner);
+    const release = (): void => held.release();
     let isHeld = holdAll();
     const goesOn = (): boolean => isHeld && reader.isArriving;
     const take = (chunk: Uint8Array): boolean => {
@@ -109,11 +106,11 @@ export class RequestBodies {
       await reader.readWhile(take);
       if (goesOn()) await this.#turn?.ended;
     }
-    if (reader.loss === undefined && heldBytes === reader.seenBytes)
+    if (reader.loss === undefined && held.bytes === reader.seenBytes)
       return { type: "whole", bytes: reader.takeBytes(), release };
     const reason =
       owner === undefined
-        ? `the bodies of all HTTP requests in progress exceed the total limit of ${BODIES_MAX_BYTES} bytes`
+        ? `the bodies of all HTTP requests in progress exceed the total limit of ${this.#long.limitBytes} bytes`
         : `the HTTP request bodies of ${owner} exceed its limit of ${this.#long.shareOf(owner)} bytes`;
     release();
     await reader.dropRest(this.#nextDropTurn);
@@ -139,7 +136,7 @@ export class RequestBodies {
   }
 
   #evictUnowned(): void {
-    const bytesMax = UNOWNED_MAX_BYTES + BODIES_MAX_BYTES - this.#long.usedBytes;
+    const bytesMax = UNOWNED_MAX_BYTES + this.#long.limitBytes - this.#long.usedBytes;
     for (const oldest of this.#unowned.keys()) {
       if (this.#unownedBytes <= bytesMax && this.#unowned.size <= UNOWNED_MAX) break;
       this.#forgetUnowned(oldest);
