@@ -1,3 +1,4 @@
+import { poolSize } from "@kvs/env/internal";
 import {
   CURSORS_MAX,
   CURSOR_IDLE_MS,
@@ -51,7 +52,7 @@ export interface ServerLimits {
 /** The limits where the options name none. */
 export const DEFAULT_LIMITS: ServerLimits = {
   connectionsMax: 10_000,
-  databasesMax: 50_000,
+  databasesMax: poolSize("databases"),
   frameBytesMax: FRAME_BYTES_MAX,
   connectionRequestsMax: 4096,
   connectionBytesMax: 64 << 20,

@@ -1,4 +1,4 @@
-import { type KvsError, MemoryBudget } from "@kvs/env";
+import { type KvsError, Semaphore, type Slot } from "@kvs/env/internal";
 import { type DatabaseProvider, type HostedDatabase } from "@kvs/protocol";
 import { serverError } from "../base/server-error.ts";
 
@@ -8,8 +8,8 @@ const UNUSED_MAX = 1000;
 interface Entry {
   readonly opening: Promise<HostedDatabase>;
   leases: number;
-  /** While it has leases: the owner of the first one. */
-  owner: string | undefined;
+  /** Held while the entry has leases. It counts for the owner of the first lease. */
+  slot: Slot | undefined;
 }
 
 /** One connection's hold on a database. It may outlive the database if a request hangs. */
@@ -29,8 +29,7 @@ export interface DatabaseLease {
  */
 export class OpenDatabases {
   readonly #provider: DatabaseProvider;
-  /** Each database with leases takes 1 of it. */
-  readonly #places: MemoryBudget;
+  readonly #slots: Semaphore;
   readonly #entries = new Map<string, Entry>();
   /** The names of the entries without leases, the longest unused first. */
   readonly #unused = new Set<string>();
@@ -39,7 +38,7 @@ export class OpenDatabases {
 
   constructor(provider: DatabaseProvider, limit: number) {
     this.#provider = provider;
-    this.#places = new MemoryBudget(limit);
+    this.#slots = new Semaphore("databases", limit);
   }
 
   /** How many are open or being opened. */
@@ -55,15 +54,16 @@ export class OpenDatabases {
    */
   async acquire(name: string, owner?: string): Promise<DatabaseLease> {
     const isInUse = (this.#entries.get(name)?.leases ?? 0) > 0;
-    if (!isInUse && !this.#places.tryTake(1, owner)) throw tooManyDatabases(this.#places, owner);
+    const slot = isInUse ? undefined : this.#slots.tryTake(owner);
+    if (!isInUse && slot === undefined) throw tooManyDatabases(this.#slots, owner);
     const entry = this.#entries.get(name) ?? this.#add(name);
     if (entry.leases++ === 0) {
-      entry.owner = owner;
+      entry.slot = slot;
       this.#unused.delete(name);
     }
     const release = (): void => {
       if (--entry.leases > 0) return;
-      this.#places.give(1, entry.owner);
+      entry.slot!.release();
       if (this.#entries.get(name) === entry) this.#unused.add(name);
     };
     try {
@@ -83,10 +83,10 @@ export class OpenDatabases {
   }
 
   #add(name: string): Entry {
-    const isFull = this.#entries.size >= this.#places.limitBytes || this.#unused.size >= UNUSED_MAX;
+    const isFull = this.#entries.size >= this.#slots.limit || this.#unused.size >= UNUSED_MAX;
     // The caller has got a place, so not all entries are in use.
     if (isFull) this.#close(this.#unused.values().next().value!);
-    const entry = { opening: this.#open(name), leases: 0, owner: undefined };
+    const entry = { opening: this.#open(name), leases: 0, slot: undefined };
     this.#entries.set(name, entry);
     return entry;
   }
@@ -110,12 +110,12 @@ export class OpenDatabases {
   }
 }
 
-function tooManyDatabases(places: MemoryBudget, owner: string | undefined): KvsError {
-  const { isShare, limit } = places.reachedLimit(owner);
+function tooManyDatabases(slots: Semaphore, owner: string | undefined): KvsError {
+  const { isShare, limit } = slots.reachedLimit(owner);
   const problem = isShare
     ? `${owner} has reached its share of ${limit} open databases`
     : `the server has reached its limit of ${limit} open databases`;
   const message = `${problem}; close connections, cursors or transactions in some of them`;
-  const details = { databasesMax: places.limitBytes };
+  const details = { databasesMax: slots.limit };
   return serverError("TOO_MANY_DATABASES", message, { retryable: true, details });
 }

@@ -4,8 +4,8 @@ import {
   type HttpRequest,
   type HttpResponse,
   ManyFields,
-  MemoryBudget,
-} from "@kvs/env";
+  Semaphore,
+} from "@kvs/env/internal";
 import {
   CALLER_LIMIT_NAMES,
   type CallerLimits,
@@ -79,9 +79,9 @@ export class Limiter extends ManyFields {
   readonly #meters: Meters | undefined;
   readonly #owners: Owners | undefined;
   readonly #eviction: LimiterOptions["eviction"];
-  readonly #connectionsMax: number;
+  readonly #connectionsMax: number | undefined;
   /** By protocol. Each connection with a throttle takes 1. The ports keep the limit itself. */
-  readonly #connections = new Map<string | undefined, MemoryBudget>();
+  readonly #connections = new Map<string | undefined, Semaphore>();
   /** Oldest first. */
   readonly #entered = new Set<Entered>();
 
@@ -95,7 +95,7 @@ export class Limiter extends ManyFields {
     this.#meters = options.meters;
     this.#owners = options.owners;
     this.#eviction = options.eviction;
-    this.#connectionsMax = options.connectionsMax ?? Number.MAX_SAFE_INTEGER;
+    this.#connectionsMax = options.connectionsMax;
     this.#defaults = { ...NO_LIMITS, ...checkCallerLimits(options.callerLimits ?? {}) };
     const ofAddress = { ...NO_LIMITS, ...checkCallerLimits(options.addressLimits ?? {}) };
     this.#ofAddress = Object.values(ofAddress).some((max) => max > 0) ? ofAddress : undefined;
@@ -145,18 +145,19 @@ export class Limiter extends ManyFields {
       if (excess !== undefined) throw this.#refusals.refuse(excess);
     }
     const protocol = caller.origin?.protocol;
-    const places = this.#connections.get(protocol) ?? new MemoryBudget(this.#connectionsMax);
-    this.#connections.set(protocol, places);
-    if (owner !== undefined && !places.fits(1, owner)) {
+    const slots =
+      this.#connections.get(protocol) ?? new Semaphore("connections", this.#connectionsMax);
+    this.#connections.set(protocol, slots);
+    if (owner !== undefined && !slots.hasRoom(owner)) {
       const scope = shares.some((share) => share.scope === "tenant") ? "tenant" : "caller";
-      const max = places.shareOf(owner);
+      const max = slots.shareOf(owner);
       const excess = { scope, limit: "connections", max, waitMs: CONNECTION_RETRY_MS } as const;
       const advice =
         "that is its share of limits.connections, so close some connections, or try again";
       throw this.#refusals.refuse(excess, advice);
     }
-    places.charge(1, owner);
-    caller.onEnd(() => places.give(1, owner));
+    const slot = slots.charge(owner);
+    caller.onEnd(() => slot.release());
   }
 
   /** Ends the newest connections of accounts and tenants whose limit was lowered. Called a few times a second. */

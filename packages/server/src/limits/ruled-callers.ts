@@ -15,7 +15,7 @@ import {
   type Clock,
   FreshSet,
   KvsError,
-  MemoryBudget,
+  Semaphore,
   eitherSignal,
   isKvsError,
   throwIfCanceled,
@@ -46,13 +46,10 @@ import { Operation } from "../operations/operation.ts";
 import { type RuledLimits } from "./ruled-limits.ts";
 import { WriteBudgets, type Writer } from "./write-budgets.ts";
 
-/** Rule 5. Several let queries overlap their waits for the disk and for the cluster. */
-const SUBJECT_QUERIES_AT_ONCE = 4;
-
 /** What one caller has open. */
 interface Held {
-  /** Each running query outside a transaction takes 1. Absent unless the caller is a subject. */
-  readonly running: MemoryBudget | undefined;
+  /** Each running query outside a transaction holds a slot. Absent unless the caller is a subject. */
+  readonly running: Semaphore | undefined;
   guardCount: number;
   pollCount: number;
   /** The number of polls of each live query. A client that changes a group leaves its earlier poll waiting. */
@@ -94,7 +91,7 @@ export class RuledCallers {
     const { type, name, keyId = name, claims } = caller.principal;
     const key = `${type} ${keyId}`;
     const held: Held = this.#held.get(key) ?? {
-      running: claims === undefined ? undefined : new MemoryBudget(SUBJECT_QUERIES_AT_ONCE),
+      running: claims === undefined ? undefined : new Semaphore("subjectQueries"),
       guardCount: 0,
       pollCount: 0,
       queries: new Map(),
@@ -165,7 +162,7 @@ export class RuledCallers {
     executor: Executor,
     request: DataRequest,
     context: RequestContext,
-    running?: MemoryBudget,
+    running?: Semaphore,
   ): unknown {
     const { scope, answer, kind, isOneValue } = REQUEST_FORMATS[request.type];
     if (scope !== "data") return executor.execute(request, context);
@@ -214,7 +211,7 @@ export class RuledCallers {
     return nowMs - this.#commandStartsMs.get(command)!;
   }
 
-  #cursor(batches: Batches<unknown>, running: MemoryBudget | undefined): Batches<unknown> {
+  #cursor(batches: Batches<unknown>, running: Semaphore | undefined): Batches<unknown> {
     const { queryMs, lifetimeMs } = this.limits;
     const ended = new CancelSource();
     const end = (reason: KvsError): void => {
@@ -320,15 +317,15 @@ export class RuledCallers {
 
 /** Rule 5. @throws {KvsError} the signal's reason, if it ends the wait. */
 async function whenFewRun<T>(
-  running: MemoryBudget,
+  running: Semaphore,
   signal: CancelSignal | undefined,
   query: () => Promise<T>,
 ): Promise<T> {
-  if (!running.tryTake(1)) await running.take(1, signal);
+  const slot = running.tryTake() ?? (await running.take(signal));
   try {
     return await query();
   } finally {
-    running.give(1);
+    slot.release();
   }
 }
 
