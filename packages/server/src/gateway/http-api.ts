@@ -19,7 +19,10 @@ import {
   type KvsError,
   LONG_FRAME_BYTES,
   ManyFields,
-  MemoryBudget,
+  type MemoryBudget,
+  type Reservation,
+  Semaphore,
+  type Slot,
   type Span,
   type UnreadBody,
   endWith,
@@ -50,9 +53,7 @@ import { GatewayMetrics } from "./gateway-metrics.ts";
 import { HttpCallers, type SharedCaller } from "./http-callers.ts";
 import { forwardRequest, isForwarded } from "./http-forwarding.ts";
 
-/** The network serves 1024 requests at once. The rest are for logins, for probes, and for the other nodes. */
-const EXCHANGES_MAX = 768;
-/** With those that have not logged in yet, and those that end a transaction or a cursor. */
+/** The pool `httpRequests`, plus requests that have not logged in yet, or end a transaction or cursor. */
 const ALL_EXCHANGES_MAX = 896;
 /** The network hangs up after three times the time of a handshake. The error of a deadline has to leave before that. */
 const DEADLINE_HANDSHAKES = 2.5;
@@ -87,8 +88,8 @@ export class HttpApi {
   readonly #callers: HttpCallers;
   readonly #metrics: GatewayMetrics;
   readonly #running = new Set<Exchange>();
-  /** Each exchange takes 1 of it after its login. */
-  readonly #places = new MemoryBudget(EXCHANGES_MAX);
+  /** Each exchange takes a slot after its login. */
+  readonly #slots = new Semaphore("httpRequests");
   #loading: Promise<HttpGateway> | undefined;
   #gateway: HttpGateway | undefined;
 
@@ -174,8 +175,9 @@ export class HttpApi {
   }
 
   async #exchange(gateway: HttpGateway, request: HttpRequest): Promise<HttpResponse> {
-    if (this.#running.size >= ALL_EXCHANGES_MAX) return gateway.refuse(request, noPlace());
-    const exchange = new Exchange(this.#host, this.#callers, this.#places, request);
+    if (this.#running.size >= ALL_EXCHANGES_MAX)
+      return gateway.refuse(request, noSlotError(this.#slots));
+    const exchange = new Exchange(this.#host, this.#callers, this.#slots, request);
     this.#running.add(exchange);
     let response: HttpResponse;
     try {
@@ -217,13 +219,13 @@ class Exchange extends ManyFields implements HttpExchange {
   shareOwner: string | undefined;
   readonly #host: HttpApiDependencies;
   readonly #callers: HttpCallers;
-  readonly #places: MemoryBudget;
+  readonly #slots: Semaphore;
   readonly #beganMs: number;
   #cancel: CancelSource | undefined;
   #caller: SharedCaller | undefined;
   #name: string | undefined;
-  #reservedBytes = 0;
-  #hasPlace = false;
+  #reservation: Reservation | undefined;
+  #slot: Slot | undefined;
   /** Whether a tenant is billed for it here: it has passed the rates, and no other node has answered it. */
   #isMetered = false;
   #admittedBytes: number | undefined;
@@ -231,11 +233,11 @@ class Exchange extends ManyFields implements HttpExchange {
   constructor(
     host: HttpApiDependencies,
     callers: HttpCallers,
-    places: MemoryBudget,
+    slots: Semaphore,
     request: HttpRequest,
   ) {
     super();
-    this.#places = places;
+    this.#slots = slots;
     this.request = request;
     this.#host = host;
     this.#callers = callers;
@@ -259,7 +261,7 @@ class Exchange extends ManyFields implements HttpExchange {
   }
 
   get hasLongMessage(): boolean {
-    return this.#reservedBytes > 0;
+    return (this.#reservation?.bytes ?? 0) > 0;
   }
 
   async begin(kind: Kind, name: string): Promise<HttpCaller> {
@@ -286,11 +288,11 @@ class Exchange extends ManyFields implements HttpExchange {
     const owner = throttle?.owner?.name;
     this.shareOwner = owner;
     if (!isLimited) return;
-    this.#hasPlace = this.#places.tryTake(1, owner) !== undefined;
-    if (this.#hasPlace) return;
-    if (owner === undefined) throw noPlace();
+    this.#slot = this.#slots.tryTake(owner);
+    if (this.#slot !== undefined) return;
+    if (owner === undefined) throw noSlotError(this.#slots);
     const message =
-      `${owner} has reached its share of ${this.#places.shareOf(owner)} concurrent HTTP requests; ` +
+      `${owner} has reached its share of ${this.#slots.shareOf(owner)} concurrent HTTP requests; ` +
       "try again";
     throw protocolError("OVERLOADED", message);
   }
@@ -333,7 +335,7 @@ class Exchange extends ManyFields implements HttpExchange {
     const owner = bytes === 0 ? this.#caller!.throttle?.owner?.answersName : this.shareOwner;
     if (bytes === 0 && memory.fits(0, owner)) return undefined;
     return memory.take(bytes, this.signal, owner).then(
-      () => void (this.#reservedBytes = bytes),
+      (reservation) => void (this.#reservation = reservation),
       () => Promise.reject(noMemory(memory, owner)),
     );
   }
@@ -386,7 +388,8 @@ class Exchange extends ManyFields implements HttpExchange {
     if (caller.throttle?.isActive === true) caller.throttle.payBytes(body.length);
     if (!isLong) return response;
     const headers = new Map(response.headers).set("content-length", String(body.length));
-    return { status: response.status, headers, stream: charged(body, memory, owner), streamOwner };
+    const parts = inParts(body, memory.charge(body.length, owner));
+    return { status: response.status, headers, stream: parts, streamOwner };
   }
 
   #bill({ throttle }: SharedCaller, answer: Uint8Array | undefined): void {
@@ -398,8 +401,8 @@ class Exchange extends ManyFields implements HttpExchange {
   finish(metrics: GatewayMetrics, status: number): void {
     const { environment } = this.#host;
     if (this.#admittedBytes !== undefined) this.#admission.leave(this.#admittedBytes);
-    if (this.#reservedBytes > 0) environment.memory!.give(this.#reservedBytes, this.shareOwner);
-    if (this.#hasPlace) this.#places.give(1, this.shareOwner);
+    this.#reservation?.release();
+    this.#slot?.release();
     this.#caller?.release();
     this.span?.set("http.response.status_code", status);
     this.span?.end(status >= 500 ? status : undefined);
@@ -408,17 +411,12 @@ class Exchange extends ManyFields implements HttpExchange {
   }
 }
 
-/** A body in parts. It counts as used memory until it is closed. */
-function charged(
-  body: Uint8Array,
-  memory: MemoryBudget,
-  owner: string | undefined,
-): HttpBodyStream {
+/** Streams a body in parts, and releases its memory when the stream is closed. */
+function inParts(body: Uint8Array, reservation: Reservation): HttpBodyStream {
   let at = 0;
-  memory.charge(body.length, owner);
   return {
     next: async () => (at < body.length ? body.subarray(at, (at += PART_BYTES)) : undefined),
-    close: () => memory.give(body.length, owner),
+    close: () => reservation.release(),
   };
 }
 
@@ -430,12 +428,8 @@ function metered(
   owner: string | undefined,
 ): HttpBodyStream {
   const closing = new CancelSource();
-  let heldBytes = 0;
-  const hold = (bytes: number): void => {
-    memory?.give(heldBytes, owner);
-    memory?.charge(bytes, owner);
-    heldBytes = bytes;
-  };
+  const held = memory?.charge(0, owner);
+  let sentBytes = 0;
   const waitForTurn = async (bytes: number): Promise<void> => {
     const { throttle } = caller;
     throttle?.refresh();
@@ -445,17 +439,17 @@ function metered(
   };
   return {
     async next() {
-      const sentBytes = heldBytes;
-      hold(0);
+      held?.resize(0);
       await waitForTurn(sentBytes).catch(() => undefined); // the stream has ended, and says so itself
       const part = await stream.next();
-      caller.throttle?.meter?.countAnswer(part?.length ?? 0);
-      if (!closing.signal.aborted) hold(part?.length ?? 0);
+      sentBytes = part?.length ?? 0;
+      caller.throttle?.meter?.countAnswer(sentBytes);
+      held?.resize(sentBytes);
       return part;
     },
     close() {
       closing.cancel();
-      hold(0);
+      held?.release();
       stream.close();
     },
   };
@@ -467,8 +461,8 @@ function requireRoom(memory: MemoryBudget, { throttle }: SharedCaller): void {
   if (!memory.fits(0) || isBeyondShare(memory, owner)) throw noMemory(memory, owner?.answersName);
 }
 
-function noPlace(): KvsError {
-  const message = `this node has reached its limit of ${EXCHANGES_MAX} concurrent HTTP requests; try again`;
+function noSlotError({ limit }: Semaphore): KvsError {
+  const message = `this node has reached its limit of ${limit} concurrent HTTP requests; try again`;
   return protocolError("OVERLOADED", message);
 }
 
