@@ -17,6 +17,7 @@ import {
   type Environment,
   FreshMap,
   type KvsError,
+  type Reservation,
   type Soon,
   TurnBudget,
   type Turns,
@@ -321,10 +322,10 @@ class Cursor implements BoundedCursor {
   /** The latest step of `#batches`, and how many of its documents were given out. */
   #step: Batch<FoundDocument> = { items: [], isEnd: false };
   #used = 0;
-  /** Of the batch that is being made. */
-  #batchBytes = 0;
-  /** What a long document of the latest step is charged with. */
-  #stepBytes = 0;
+  /** The memory of the batch that is being made. */
+  #batchMemory: Reservation | undefined;
+  /** The memory of a long document of the latest step. */
+  #stepMemory: Reservation | undefined;
   /** Why its next batch fails, once it has lost its query. */
   #lostFor: KvsError | undefined;
   /** Takes its query off the list of operations, once that has given its last step. */
@@ -383,8 +384,7 @@ class Cursor implements BoundedCursor {
 
   #endBatch(): void {
     this.isBusy = false;
-    this.#environment.memory?.give(this.#batchBytes, this.facts.shareOwner);
-    this.#batchBytes = 0;
+    this.#batchMemory?.release();
     this.#chargeStep(0);
     if (this.#lostFor !== undefined && !this.isEnded) void this.#empty();
   }
@@ -427,9 +427,10 @@ class Cursor implements BoundedCursor {
   async #fill(count: number): Promise<FoundBatch> {
     const { turns } = this.facts;
     const batch = new FoundBatch(DOCUMENT_MAX_BYTES);
+    this.#batchMemory = this.#environment.memory?.charge(0, this.facts.shareOwner);
     while (!this.isEnded) {
       const { items, isEnd } = this.#step;
-      const { length, byteLength } = batch;
+      const { length } = batch;
       if (this.#used === items.length) {
         if (isEnd || !(await this.#readStep(count, length))) return batch;
         continue;
@@ -440,8 +441,7 @@ class Cursor implements BoundedCursor {
       if (adding !== undefined) await adding;
       this.#used += batch.length - length;
       // `next` gives this memory back, also if the cursor has ended meanwhile.
-      this.#batchBytes = batch.byteLength;
-      this.#environment.memory?.charge(batch.byteLength - byteLength, this.facts.shareOwner);
+      this.#batchMemory?.resize(batch.byteLength);
       if (batch.isFull) return batch;
       if (this.#used < to) await turns.wait();
     }
@@ -466,7 +466,7 @@ class Cursor implements BoundedCursor {
   /** Returns false, and reads nothing, if a batch that has `length` of `count` documents must end here. */
   async #readStep(count: number, length: number): Promise<boolean> {
     // The BSON of the last step counts as the batch by now. The engine holds its documents until it has read the next.
-    this.#chargeStep(this.#stepBytes / 2);
+    this.#chargeStep((this.#stepMemory?.bytes ?? 0) / 2);
     // A single batch of one document, as that of `findOne`, is never refused: only its end is still to be read.
     const lengthMin = this.facts.isSingleBatch === true ? 2 : 1;
     if (length >= lengthMin && this.#mustEndBatch()) return false;
@@ -481,11 +481,10 @@ class Cursor implements BoundedCursor {
   }
 
   #chargeStep(bytes: number): void {
-    const { memory } = this.#environment;
-    const before = this.#stepBytes;
-    const { shareOwner } = this.facts;
-    memory?.charge((this.#stepBytes = bytes), shareOwner); // first, or those who wait would be let in between
-    if (before > 0) memory?.give(before, shareOwner);
+    const memory = bytes > 0 ? this.#environment.memory : undefined;
+    const before = this.#stepMemory;
+    this.#stepMemory = memory?.charge(bytes, this.facts.shareOwner); // first, or waiters would be let in between
+    before?.release();
   }
 
   #keepUnused(): void {
@@ -497,11 +496,12 @@ class Cursor implements BoundedCursor {
   /** @throws {KvsError} for a single batch that others are in the way of: its rest would be lost. */
   #mustEndBatch(): boolean {
     const { memory } = this.#environment;
-    if (memory === undefined || this.#batchBytes < CURSOR_BATCH_BYTES) return false;
+    const batchBytes = this.#batchMemory?.bytes ?? 0;
+    if (memory === undefined || batchBytes < CURSOR_BATCH_BYTES) return false;
     const { shareOwner } = this.facts;
     const isShort = !memory.fits(0, shareOwner) || memory.hasWaiters(shareOwner);
     if (!isShort || this.facts.isSingleBatch !== true) return isShort;
-    const othersBytes = memory.usedBytes - this.#batchBytes - this.#stepBytes;
+    const othersBytes = memory.usedBytes - batchBytes - (this.#stepMemory?.bytes ?? 0);
     if (othersBytes <= memory.limitBytes / 2) return false;
     const message =
       "the server does not have enough free memory for a batch of this size; try again, or use a cursor";
