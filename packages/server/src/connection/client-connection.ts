@@ -28,6 +28,7 @@ import {
   LONG_FRAME_BYTES,
   ManyFields,
   RELEASE,
+  type Reservation,
   type TurnBudget,
   assert,
 } from "@kvs/env/internal";
@@ -333,49 +334,36 @@ export class ClientConnection extends ManyFields {
       return never(); // nothing of it is read
     }
     const owner = this.#outbox.owner?.name;
-    const waiting = this.#takeMemory(reservedBytesFor(frameBytes, memory), owner);
-    const arrive = (): void => this.#expect(frameBytes, owner);
-    if (waiting !== undefined) return waiting.then((isTaken) => (isTaken ? arrive() : undefined));
-    arrive();
+    const taken = this.#takeMemory(reservedBytesFor(frameBytes, memory), owner);
+    if (taken instanceof Promise) return taken.then((each) => this.#expect(frameBytes, each));
+    this.#expect(frameBytes, taken);
     return undefined;
   }
 
   /**
    * Takes memory as soon as it is available, or beyond the budget if others wait for this connection's locks.
    *
-   * @returns A promise only if it has to wait. That gives false if the connection has closed first, and nothing was taken.
+   * @returns A promise only if it has to wait. That gives `undefined` if the connection has closed first.
    */
-  #takeMemory(bytes: number, owner?: string): Promise<boolean> | undefined {
+  #takeMemory(bytes: number, owner?: string): Reservation | Promise<Reservation | undefined> {
     const memory = this.#host.environment.memory!;
-    if (memory.tryTake(bytes, owner)) return undefined;
-    if (this.#exchange?.isShedding === true) {
-      memory.charge(bytes, owner); // the frame's requests are urgent, or refused at once
-      return undefined;
-    }
+    const taken = memory.tryTake(bytes, owner);
+    if (taken !== undefined) return taken;
+    // The frame's requests are urgent, or refused at once.
+    if (this.#exchange?.isShedding === true) return memory.charge(bytes, owner);
     this.#awaitedFrames++;
     this.#host.metrics.framesAwaited.add();
-    const overdraw = (): boolean => {
-      if (this.#state === "closed") return false;
-      memory.charge(bytes, owner);
-      return true;
-    };
-    const taken = memory.take(bytes, this.#waiting.signal, owner).then(() => true, overdraw);
-    return taken.finally(() => this.#awaitedFrames--);
+    return memory
+      .take(bytes, this.#waiting.signal, owner)
+      .catch(() => (this.#state === "closed" ? undefined : memory.charge(bytes, owner)))
+      .finally(() => this.#awaitedFrames--);
   }
 
-  #expect(frameBytes: number, owner: string | undefined): void {
-    const nowMs = this.#host.environment.clock.monotonicMs();
-    const reservation = new FrameReservation(
-      this.#host.environment.memory!,
-      frameBytes,
-      nowMs,
-      owner,
-    );
-    if (this.#state === "closed") {
-      reservation.release();
-      return;
-    }
-    this.#reservations.push(reservation);
+  #expect(frameBytes: number, taken: Reservation | undefined): void {
+    if (taken === undefined || this.#state === "closed") return taken?.release();
+    const { memory, clock } = this.#host.environment;
+    const nowMs = clock.monotonicMs();
+    this.#reservations.push(new FrameReservation(memory!, taken, frameBytes, nowMs));
     this.#progressMs = nowMs;
     this.#progressBytes = this.#connection.receivedBytes ?? 0;
   }
@@ -383,14 +371,12 @@ export class ClientConnection extends ManyFields {
   /** Takes the rest of the memory for a slow frame that has now arrived. */
   #completeReservation(reservation: FrameReservation): void {
     const { missingBytes } = reservation;
-    const waiting = missingBytes > 0 ? this.#takeMemory(missingBytes) : undefined;
-    if (waiting === undefined) {
-      reservation.complete();
-      return;
-    }
+    if (missingBytes === 0) return;
+    const taken = this.#takeMemory(missingBytes);
+    if (!(taken instanceof Promise)) return reservation.complete(taken);
     this.#isMemoryMissing = true;
-    void waiting.then((isTaken) => {
-      if (isTaken) reservation.complete();
+    void taken.then((missing) => {
+      if (missing !== undefined) reservation.complete(missing);
       this.#isMemoryMissing = false;
       if (!this.#inbox.isEmpty) this.#continue();
     });

@@ -1,4 +1,10 @@
-import { KvsError, type MemoryBudget, SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
+import {
+  KvsError,
+  type MemoryBudget,
+  type Reservation,
+  SUBJECT_SHARE,
+  groupOfOwner,
+} from "@kvs/env/internal";
 import { type FrameReader } from "@kvs/protocol";
 import { type Owner } from "../limits/owners.ts";
 
@@ -64,48 +70,34 @@ const SLOW_MS = 1000;
  */
 export class FrameReservation {
   readonly #memory: MemoryBudget;
-  readonly #owner: string | undefined;
+  readonly #reservation: Reservation;
   readonly #frameBytes: number;
   readonly #sinceMs: number;
-  #bytes: number;
   #holders = 1;
 
-  /** The caller has already taken `reservedBytesFor(frameBytes)` for this owner, at `sinceMs`. */
-  constructor(
-    memory: MemoryBudget,
-    frameBytes: number,
-    sinceMs: number,
-    owner: string | undefined,
-  ) {
-    this.#owner = owner;
+  /** @param reservation It has `reservedBytesFor(frameBytes)`, and was granted at `sinceMs`. */
+  constructor(memory: MemoryBudget, reservation: Reservation, frameBytes: number, sinceMs: number) {
     this.#memory = memory;
+    this.#reservation = reservation;
     this.#frameBytes = frameBytes;
     this.#sinceMs = sinceMs;
-    this.#bytes = reservedBytesFor(frameBytes, memory);
   }
 
   /** What has to be taken before the frame is handled. */
   get missingBytes(): number {
-    return reservedBytesFor(this.#frameBytes, this.#memory) - this.#bytes;
+    return reservedBytesFor(this.#frameBytes, this.#memory) - this.#reservation.bytes;
   }
 
   /** If the frame is slow, returns the memory that it does not need until it has arrived. */
   yieldIfSlow(nowMs: number): void {
-    const spareBytes = this.#bytes - this.#frameBytes;
-    if (nowMs - this.#sinceMs < SLOW_MS || spareBytes <= 0) return;
-    this.#bytes -= spareBytes;
-    this.#memory.give(spareBytes, this.#owner);
+    const hasSpare = this.#reservation.bytes > this.#frameBytes;
+    if (hasSpare && nowMs - this.#sinceMs >= SLOW_MS) this.#reservation.resize(this.#frameBytes);
   }
 
-  /** Call it after taking `missingBytes` without an owner. */
-  complete(): void {
-    const missingBytes = this.missingBytes;
-    if (missingBytes === 0) return;
-    if (this.#holders > 0) {
-      this.#bytes += missingBytes;
-      this.#memory.charge(missingBytes, this.#owner); // first, or those who wait would be let in between
-    }
-    this.#memory.give(missingBytes);
+  /** Takes over `missing`, a reservation of `missingBytes` without an owner. */
+  complete(missing: Reservation): void {
+    this.#reservation.add(missing.bytes); // first, or those who wait would be let in between
+    missing.release();
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT` if the reader's current request could not even be executed alone. */
@@ -129,6 +121,6 @@ export class FrameReservation {
 
   release(): void {
     this.#holders--;
-    if (this.#holders === 0) this.#memory.give(this.#bytes, this.#owner);
+    if (this.#holders === 0) this.#reservation.release();
   }
 }

@@ -9,7 +9,7 @@
  * 2. Then urgent requests overtake the others (urgent-lane.ts), but never one of their own lane.
  * 3. Each request begins once: its frame skips a request that has overtaken.
  */
-import { type MemoryBudget } from "@kvs/env";
+import { type MemoryBudget, type Reservation } from "@kvs/env";
 import { FrameReader } from "@kvs/protocol";
 import { type Exchange, type ReceivedFrame } from "./exchange.ts";
 import { type Lane, urgentLaneOf } from "./urgent-lane.ts";
@@ -27,9 +27,9 @@ const ONE_MESSAGE = 0x91;
 interface QueuedFrame extends ReceivedFrame {
   readonly bytes: Uint8Array;
   overtaken: Set<number> | undefined;
-  /** What it counts towards the read-ahead, and towards the request memory. */
+  /** What it counts towards the read-ahead. */
   heldBytes: number;
-  chargedBytes: number;
+  charged: Reservation | undefined;
   /** The lanes of its urgent requests; `undefined` until it is searched for them. */
   lanes: Lane[] | undefined;
 }
@@ -87,7 +87,7 @@ export class Inbox {
       reservation: reservation?.hold(),
       overtaken: undefined,
       heldBytes: 0,
-      chargedBytes: 0,
+      charged: undefined,
       lanes: undefined,
     };
     this.#frames.push(frame);
@@ -129,14 +129,14 @@ export class Inbox {
     frame.heldBytes += bytes;
     this.#heldBytes += bytes;
     if (frame.reservation !== undefined || frame === this.#frames[0]) return;
-    frame.chargedBytes += bytes;
-    this.#memory?.charge(bytes);
+    frame.charged ??= this.#memory?.charge(0);
+    frame.charged?.add(bytes);
   }
 
   #remove(index: number): void {
     const frame = index === 0 ? this.#frames.shift()! : this.#frames.splice(index, 1)[0]!;
     this.#heldBytes -= frame.heldBytes;
-    if (frame.chargedBytes > 0) this.#memory?.give(frame.chargedBytes);
+    frame.charged?.release();
     frame.reservation?.release();
     for (const lane of frame.lanes ?? []) this.#firstOf(lane);
   }

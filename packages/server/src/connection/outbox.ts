@@ -3,6 +3,7 @@ import {
   type Connection,
   ManyFields,
   type MemoryBudget,
+  type Reservation,
   SEND_BUFFER_BYTES,
   TurnBudget,
 } from "@kvs/env/internal";
@@ -91,9 +92,7 @@ export class Outbox extends ManyFields {
   /** Frames that wait for the connection to be drained. */
   #queue: readonly Uint8Array[] = [];
   #queuedBytes = 0;
-  /** What is counted in the budget. */
-  #countedBytes = 0;
-  #countedOwner: string | undefined;
+  #unread: Reservation | undefined;
   #isClosed = false;
   #versions: NotedVersions | undefined;
   #toldData = 0;
@@ -211,11 +210,9 @@ export class Outbox extends ManyFields {
     const { memory } = this.#deps;
     if (memory === undefined) return;
     const bytes = this.#isClosed ? 0 : this.#unsentBytes;
-    const more = bytes - this.#countedBytes;
-    if (this.#countedBytes === 0) this.#countedOwner = this.owner?.answersName;
-    this.#countedBytes = bytes;
-    if (more > 0) memory.charge(more, this.#countedOwner);
-    else if (more < 0) memory.give(-more, this.#countedOwner);
+    if (bytes > 0) this.#unread ??= memory.charge(0, this.owner?.answersName);
+    this.#unread?.resize(bytes);
+    if (bytes === 0) this.#unread = undefined;
   }
 
   /** Drops everything, because the connection is closed. */

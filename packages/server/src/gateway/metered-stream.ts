@@ -16,6 +16,7 @@ import {
   type Environment,
   LONG_FRAME_BYTES,
   ManyFields,
+  type Reservation,
 } from "@kvs/env/internal";
 import { type ServerLimits } from "../base/server-limits.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
@@ -99,14 +100,13 @@ export class MeteredStream extends ManyFields {
     this.#isArriving = messageBytes > LONG_FRAME_BYTES;
     if (memory === undefined || !this.#isArriving) return undefined;
     if (messageBytes > memory.limitBytes) throw tooLong(messageBytes, memory);
-    const owner = this.owner?.name;
-    const taken = (): void => {
-      this.#reservation = new FrameReservation(memory, messageBytes, clock.monotonicMs(), owner);
+    const arrive = (taken: Reservation): void => {
+      this.#reservation = new FrameReservation(memory, taken, messageBytes, clock.monotonicMs());
       this.#noteProgress();
     };
     // Once the client has gone, no more of the message comes.
     const bytes = reservedBytesFor(messageBytes, memory);
-    return memory.take(bytes, this.signal, owner).then(taken, () => undefined);
+    return memory.take(bytes, this.signal, this.owner?.name).then(arrive, () => undefined);
   }
 
   /**
@@ -115,7 +115,7 @@ export class MeteredStream extends ManyFields {
    *
    * @throws {KvsError} `MEMORY_LIMIT`.
    */
-  untilMemory(): Promise<void> | undefined {
+  untilMemory(): Promise<unknown> | undefined {
     const { memory } = this.#environment;
     const reservation = this.#reservation;
     this.#isArriving = false;
@@ -130,11 +130,11 @@ export class MeteredStream extends ManyFields {
     if (missingBytes === 0) return undefined;
     // The last command of a client that has gone is still executed, unless the server has hung up.
     const overdraw = (): void => {
-      if (this.isEnded) return;
-      memory.charge(missingBytes);
-      reservation.complete();
+      if (!this.isEnded) reservation.complete(memory.charge(missingBytes));
     };
-    return memory.take(missingBytes, this.signal).then(() => reservation.complete(), overdraw);
+    return memory
+      .take(missingBytes, this.signal)
+      .then((rest) => reservation.complete(rest), overdraw);
   }
 
   /** Gives back the memory of the current message. */
@@ -155,15 +155,13 @@ export class MeteredStream extends ManyFields {
 
   /** Sends the parts of one answer, which have `totalBytes` together. */
   async sendLong(parts: readonly Uint8Array[], totalBytes: number): Promise<void> {
-    const { memory } = this.#environment;
-    const owner = this.owner?.answersName;
-    memory?.charge(totalBytes, owner);
+    const unsent = this.#environment.memory?.charge(totalBytes, this.owner?.answersName);
     for (const part of parts) {
       for (let at = 0; at < part.length && !this.signal.aborted; at += PIECE_BYTES) {
         if (!this.#stream.write(part.subarray(at, at + PIECE_BYTES))) await this.#untilRoom();
       }
     }
-    memory?.give(totalBytes, owner);
+    unsent?.release();
   }
 
   /** Sends what is queued, and closes; but see rule 4. */
