@@ -8,7 +8,7 @@
  * 3. Cursors stay for minutes, and a budget that they had overdrawn would stop all requests for that long. So the memory of
  *    requests is charged with them only up to half of it, and only while that leaves some of it free.
  */
-import { KvsError, MemoryBudget, groupOfOwner } from "@kvs/env/internal";
+import { KvsError, MemoryBudget, type Reservation, groupOfOwner } from "@kvs/env/internal";
 import { type CursorCharge } from "@kvs/protocol";
 
 /** What an open cursor takes beside its documents: a short query, its scan, and the guards of its database. */
@@ -23,13 +23,15 @@ export class IdleCursors {
   readonly #requests: MemoryBudget | undefined;
   readonly #queries: MemoryBudget;
   readonly #cursors: MemoryBudget;
-  #chargedBytes = 0;
+  /** The part of `#cursors` that counts as request memory, by rule 3. */
+  readonly #charged: Reservation | undefined;
 
   /** @param queries Counts by owner what queries hold. It has the size of `requests`. */
   constructor(requests: MemoryBudget | undefined, queries: MemoryBudget) {
     this.#requests = requests;
     this.#queries = queries;
-    this.#cursors = new MemoryBudget(queries.limitBytes);
+    this.#cursors = new MemoryBudget("idleCursors", requests);
+    this.#charged = requests?.charge(0);
   }
 
   heldBy(owner: string): number {
@@ -38,35 +40,32 @@ export class IdleCursors {
 
   /** The charge of one new cursor. @param owner As `Owner.name`. */
   newCharge(owner: string | undefined): CursorCharge {
-    let [heldBytes, hasGrown, isReleased] = [0, false, false];
-    const set = (bytes: number): void => {
-      hasGrown = bytes > heldBytes;
-      if (bytes !== heldBytes) this.#add(bytes - heldBytes, owner);
-      heldBytes = bytes;
+    const held = this.#cursors.charge(0, owner);
+    let hasGrown = false;
+    const resize = (bytes: number): void => {
+      const beforeBytes = held.bytes;
+      held.resize(bytes);
+      hasGrown = held.bytes > beforeBytes;
+      if (held.bytes !== beforeBytes) this.#chargeRequests();
     };
     return {
-      hold: (documentBytes) => set(isReleased ? 0 : CURSOR_BYTES + documentBytes),
+      hold: (documentBytes) => resize(CURSOR_BYTES + documentBytes),
       refusal: () =>
-        hasGrown && owner !== undefined ? this.#refusal(owner, heldBytes) : undefined,
+        hasGrown && owner !== undefined ? this.#refusal(owner, held.bytes) : undefined,
       release: () => {
-        isReleased = true;
-        set(0);
+        resize(0);
+        held.release();
       },
     };
   }
 
-  #add(bytes: number, owner: string | undefined): void {
-    if (bytes > 0) this.#cursors.charge(bytes, owner);
-    else this.#cursors.give(-bytes, owner);
-    const requests = this.#requests;
-    if (requests === undefined) return;
-    const { limitBytes, usedBytes } = requests;
-    const before = this.#chargedBytes;
+  #chargeRequests(): void {
+    const charged = this.#charged;
+    if (charged === undefined) return;
+    const { limitBytes, usedBytes } = this.#requests!;
     const roomBytes = Math.max(0, limitBytes * (1 - FREE_SHARE) - usedBytes);
-    const bytesMax = Math.floor(Math.min(limitBytes * CHARGED_SHARE, before + roomBytes));
-    this.#chargedBytes = Math.min(this.#cursors.usedBytes, bytesMax);
-    if (this.#chargedBytes > before) requests.charge(this.#chargedBytes - before);
-    else if (this.#chargedBytes < before) requests.give(before - this.#chargedBytes);
+    const bytesMax = Math.floor(Math.min(limitBytes * CHARGED_SHARE, charged.bytes + roomBytes));
+    charged.resize(Math.min(this.#cursors.usedBytes, bytesMax));
   }
 
   #refusal(owner: string, cursorBytes: number): KvsError | undefined {

@@ -1,8 +1,8 @@
 /**
  * Says whose share of a node's pools a caller uses: that of its tenant, or else that of its account.
  *
- * 1. A server with one account or none has no shares. That can change while a connection is open, so whoever takes room
- *    reads `Owner.name` once, and gives the room back under that name.
+ * 1. A server with one account or none has no shares. That can change while a connection is open, so a reservation
+ *    keeps the `Owner.name` under which it was made.
  * 2. A tenant and the subject of a JWT always have shares, because the server cannot know how many subjects there are.
  * 3. The pools count by name, so what outlasts an owner's last connection, such as a live query, still counts when it is back.
  * 4. The long work of accounts takes turns, as that of tenants does behind their `TenantGuard`. Only tenants also make the turns

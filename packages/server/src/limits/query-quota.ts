@@ -1,4 +1,4 @@
-import { KvsError, type MemoryBudget, SUBJECT_SHARE } from "@kvs/env/internal";
+import { KvsError, type MemoryBudget, type Reservation, SUBJECT_SHARE } from "@kvs/env/internal";
 import { type OwnedQuota } from "@kvs/protocol";
 import { type IdleCursors } from "./idle-cursors.ts";
 
@@ -24,6 +24,8 @@ export class QueryQuota implements OwnedQuota {
   readonly files: NonNullable<OwnedQuota["files"]>;
   readonly takeTurn: (() => void) | undefined;
   readonly #queries: MemoryBudget;
+  /** The sum of all that was added to this quota. */
+  readonly #added: Reservation;
   readonly #idleCursors: IdleCursors;
   readonly #quotaBytes: () => number | undefined;
   readonly #group: QueryQuota | undefined;
@@ -38,6 +40,7 @@ export class QueryQuota implements OwnedQuota {
     this.files = files;
     this.takeTurn = subject?.takeTurn;
     this.#queries = queries;
+    this.#added = queries.charge(0, owner);
     this.#idleCursors = idleCursors;
     this.#quotaBytes = quotaBytes;
     this.#group = subject?.group;
@@ -75,8 +78,7 @@ export class QueryQuota implements OwnedQuota {
   }
 
   add(bytes: number): void {
-    if (bytes > 0) this.#queries.charge(bytes, this.shareOwner);
-    else if (bytes < 0) this.#queries.give(-bytes, this.shareOwner);
+    this.#added.add(bytes);
   }
 
   get #heldBytes(): number {
