@@ -10,6 +10,7 @@ import {
 import {
   KvsError,
   ManyFields,
+  type Reservation,
   type Soon,
   type Steps,
   andThen,
@@ -81,7 +82,7 @@ export class QueryExecution extends ManyFields implements Turns {
   #paging: Paging | undefined;
   #isPage = false;
   /** Gives back the memory of a large filter. */
-  #releaseFilter: (() => void) | undefined;
+  #heldFilter: Reservation | undefined;
   #explains = false;
   /** Made at their first use. */
   #storedTest: { readonly test: StoredTest | undefined } | undefined;
@@ -396,13 +397,13 @@ export class QueryExecution extends ManyFields implements Turns {
 
   #holdFilter(): void {
     const { filters, quota } = this.#source.sortSpace;
-    this.#releaseFilter ??= filters?.hold(this.plan.sizeBytes, quota);
+    this.#heldFilter ??= filters?.hold(this.plan.sizeBytes, quota);
   }
 
   #end(): Promise<unknown> | undefined {
     this.#meter.stop();
-    this.#releaseFilter?.();
-    this.#releaseFilter = undefined;
+    this.#heldFilter?.release();
+    this.#heldFilter = undefined;
     this.#search?.logIfSlow();
     return this.#search?.close();
   }

@@ -140,11 +140,11 @@ export class WriteOperation {
   /** An invalid shape is an error also where the write tests no document. */
   async #withRegions({ budget, sortSpace }: Means): Promise<this> {
     const { lists, sizeBytes } = this.plan;
-    const release = sortSpace.filters?.hold(sizeBytes, sortSpace.quota);
+    const held = sortSpace.filters?.hold(sizeBytes, sortSpace.quota);
     try {
       for (const region of lists.filter(isRegion)) await region.indexInTurns(budget);
     } finally {
-      release?.();
+      held?.release();
     }
     return this;
   }

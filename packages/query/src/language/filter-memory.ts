@@ -1,10 +1,8 @@
-import { KvsError, MemoryBudget } from "@kvs/env";
+import { KvsError, MemoryBudget, type Reservation } from "@kvs/env";
 import { type OwnedQuota } from "@kvs/protocol";
 
 /** Smaller filters are bounded by the number of requests and cursors. */
 const FREE_BYTES: number = 16 << 10;
-/** Of the memory of all requests. A cursor keeps its filter for as long as its client likes. */
-const SHARE = 1 / 2;
 /** The part of this memory that the only large filter of an owner must leave, if it is beyond the owner's share. */
 const LEFT_SHARE = 1 / 8;
 
@@ -13,33 +11,24 @@ const LEFT_SHARE = 1 / 8;
  * filter exists when its size is known, so it cannot wait, and one too many is refused.
  */
 export class FilterMemory {
-  readonly #requests: MemoryBudget;
   readonly #filters: MemoryBudget;
 
   constructor(requests: MemoryBudget) {
-    this.#requests = requests;
-    this.#filters = new MemoryBudget(Math.ceil(requests.limitBytes * SHARE));
+    this.#filters = new MemoryBudget("filters", requests);
   }
 
   /**
    * Counts a filter here, in the memory of requests, and in the quota of its caller.
    *
-   * @returns What gives the memory back, to be called once; `undefined` if the filter is small.
+   * @returns `undefined` if the filter is small.
    * @throws {KvsError} `MEMORY_LIMIT`.
    */
-  hold(bytes: number, quota: OwnedQuota | undefined): (() => void) | undefined {
+  hold(bytes: number, quota: OwnedQuota | undefined): Reservation | undefined {
     if (bytes <= FREE_BYTES) return undefined;
     const owner = quota?.shareOwner;
     quota?.require(bytes);
     if (!this.#hasRoom(bytes, owner)) throw this.#noRoom(bytes, owner);
-    this.#filters.charge(bytes, owner);
-    this.#requests.charge(bytes);
-    quota?.add(bytes);
-    return () => {
-      this.#filters.give(bytes, owner);
-      this.#requests.give(bytes);
-      quota?.add(-bytes);
-    };
+    return this.#filters.charge(bytes, owner, quota);
   }
 
   /** A filter that is alone may be larger, so that a small server can run the largest, one at a time. */
@@ -51,8 +40,7 @@ export class FilterMemory {
   }
 
   #noRoom(bytes: number, owner: string | undefined): KvsError {
-    const limitBytes =
-      owner === undefined ? this.#filters.limitBytes : this.#filters.shareOf(owner);
+    const limitBytes = this.#filters.shareOf(owner);
     const message =
       `the filter needs ${bytes} bytes of memory, ` +
       `but the filters of all open queries${owner === undefined ? "" : ` of ${owner}`} ` +

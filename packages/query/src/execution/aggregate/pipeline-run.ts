@@ -10,6 +10,7 @@ import {
 import {
   KvsError,
   ManyFields,
+  type Reservation,
   type Shortcuts,
   type Soon,
   finish,
@@ -73,7 +74,7 @@ export class PipelineRun extends ManyFields implements Turns {
   /** Its first query, and the latest of a sub-pipeline. */
   readonly #queries: { readonly heldBytes: number }[] = [];
   /** Each gives back the memory of a large filter. */
-  readonly #filterReleases: (() => void)[] = [];
+  readonly #heldFilters: Reservation[] = [];
   #view: RowView | undefined;
   #isClosed = false;
 
@@ -125,9 +126,9 @@ export class PipelineRun extends ManyFields implements Turns {
    */
   holding<Plan extends { readonly sizeBytes: number }>(plan: Plan): Plan {
     const { filters, quota } = this.#whileOpen(this.#space);
-    const release = filters?.hold(plan.sizeBytes, quota);
-    if (release === undefined) return plan;
-    this.#filterReleases.push(release);
+    const held = filters?.hold(plan.sizeBytes, quota);
+    if (held === undefined) return plan;
+    this.#heldFilters.push(held);
     return { ...plan, sizeBytes: 0 };
   }
 
@@ -290,7 +291,7 @@ export class PipelineRun extends ManyFields implements Turns {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.memory.close();
-    for (const release of this.#filterReleases.splice(0)) release();
+    for (const held of this.#heldFilters.splice(0)) held.release();
     this.#view?.close();
     this.#view = undefined;
     for (const sorter of this.#sorters) await this.endSort(sorter);
