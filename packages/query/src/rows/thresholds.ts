@@ -1,4 +1,4 @@
-import { type TestHooks } from "@kvs/env";
+import { type TestHooks, poolSize } from "@kvs/env/internal";
 
 /** Sizes at which the engine goes another way to the same answer. Simulations lower them, so that few documents cross them. */
 const USUAL = {
@@ -18,8 +18,8 @@ const USUAL = {
   liveSpareDocuments: 16,
   /** The steps that a live query keeps: some thousand of short documents. A reader that is further behind gets the whole result. */
   liveHistoryBytes: 262_144,
-  /** The rows that wait for live queries, and for each query that runs: some 20,000 short documents. Beyond it, queries run again. */
-  liveWaitingBytes: 8_388_608,
+  /** The rows that wait for live queries, and for each query that runs. Beyond it, queries run again. */
+  liveWaitingBytes: poolSize("liveCommits"),
   /** How far the stored ceiling of a collection's document versions rises at once. Each rise takes a commit. */
   versionStep: 1_000_000,
 } as const;

@@ -11,7 +11,7 @@
  *    and take turns. A collection is in the queue of the owner whose query was its first.
  */
 import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec/internal";
-import { MemoryBudget, TurnBudget, yieldTurn } from "@kvs/env/internal";
+import { MemoryBudget, type Reservation, TurnBudget, yieldTurn } from "@kvs/env/internal";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Timestamp } from "@kvs/txn/internal";
 import { type RowSource, type RowStore } from "../../rows/row-store.ts";
 import { SPACE_BYTES, SPACE_CATALOG, SPACE_LIST, spaceAt } from "../../rows/rows.ts";
@@ -29,6 +29,11 @@ export interface CollectionCommit {
   /** `undefined` for a gap. */
   rows: WrittenRow[] | undefined;
   bytes: number;
+}
+
+interface QueuedCommit extends CollectionCommit {
+  /** The memory of `rows` until they are delivered. */
+  readonly queued: Reservation;
 }
 
 export interface WrittenRow {
@@ -51,12 +56,12 @@ interface Subscription {
   readonly subscriber: Subscriber;
   space: number | undefined;
   /** Its latest commit that is still in the queue. */
-  last: CollectionCommit | undefined;
+  last: QueuedCommit | undefined;
 }
 
 /** The commits that wait for the collections of one owner. It exists only while there are some. */
 interface Queue {
-  commits: (readonly [Subscription, CollectionCommit])[];
+  commits: (readonly [Subscription, QueuedCommit])[];
   deliveredTs: Timestamp;
   /** Who waits for the commits up to a timestamp, in ascending order. */
   readonly waiting: { readonly timestamp: Timestamp; readonly resolve: () => void }[];
@@ -81,7 +86,7 @@ export class CommitFeed {
   constructor(rows: RowStore, source: RowSource) {
     this.#rows = rows;
     this.#source = source;
-    this.#queued = new MemoryBudget(rows.thresholds.liveWaitingBytes);
+    this.#queued = new MemoryBudget("liveCommits", rows.thresholds.liveWaitingBytes);
   }
 
   /** The subscriber has received every commit up to this one. */
@@ -154,8 +159,7 @@ export class CommitFeed {
     if (commit.rows === undefined) return;
     const { bytes: batch, keyFrom, keyTo, valueFrom, valueTo, type } = this.#reader;
     const bytes = ROW_BYTES + valueTo - keyFrom;
-    if (!this.#queued.tryTake(bytes, subscription.subscriber.owner))
-      return this.#noteGap(subscription, timestamp);
+    if (!commit.queued.tryAdd(bytes)) return this.#noteGap(subscription, timestamp);
     const key = this.#copies.copy(batch, keyFrom, keyTo);
     const value =
       type === MUTATION_DELETE ? undefined : this.#copies.copy(batch, valueFrom, valueTo);
@@ -165,20 +169,21 @@ export class CommitFeed {
 
   #noteGap(subscription: Subscription, timestamp: Timestamp): void {
     const commit = this.#commitOf(subscription, timestamp);
-    this.#queued.give(commit.bytes, subscription.subscriber.owner);
+    commit.queued.release();
     commit.bytes = 0;
     commit.rows = undefined;
   }
 
-  #commitOf(subscription: Subscription, timestamp: Timestamp): CollectionCommit {
+  #commitOf(subscription: Subscription, timestamp: Timestamp): QueuedCommit {
     const { last } = subscription;
     if (last !== undefined && (last.rows === undefined || last.timestamp === timestamp)) {
       last.timestamp = timestamp;
       return last;
     }
-    const commit = { beforeTs: this.#heardTs, timestamp, rows: [], bytes: 0 };
-    subscription.last = commit;
     const { owner } = subscription.subscriber;
+    const queued = this.#queued.charge(0, owner);
+    const commit = { beforeTs: this.#heardTs, timestamp, rows: [], bytes: 0, queued };
+    subscription.last = commit;
     let queue = this.#queues.get(owner);
     if (queue === undefined) {
       queue = { commits: [], deliveredTs: commit.beforeTs, waiting: [] };
@@ -203,7 +208,7 @@ export class CommitFeed {
         if (subscription.last === commit) subscription.last = undefined;
         const receiving = subscription.subscriber.receive(commit);
         if (receiving !== undefined) await receiving;
-        this.#queued.give(commit.bytes, owner);
+        commit.queued.release();
       }
     }
     this.#queues.delete(owner);

@@ -1,9 +1,12 @@
-import { KvsError, MemoryBudget, SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
+import {
+  KvsError,
+  MemoryBudget,
+  type Reservation,
+  SUBJECT_SHARE,
+  groupOfOwner,
+} from "@kvs/env/internal";
+import { type MemoryQuota } from "@kvs/protocol";
 
-/** Of a server's memory for requests. Live queries hold theirs for long, so most of it stays for others. */
-const SHARE = 1 / 4;
-/** Where the environment has no budget, as after `open()`. */
-const LIMIT_BYTES: number = 256 << 20;
 /** Open queries may grow beyond the limit, so that new ones which fill it do not end them. */
 const GROWTH_FACTOR = 1.5;
 /** The part of what other owners leave of the limit that one owner's new queries may fill. */
@@ -17,16 +20,14 @@ export class LiveMemory {
   readonly reclaim: (owner: string | undefined) => void;
   /** For one query, which holds its former result too while it runs again. */
   readonly resultBytesMax: number;
-  readonly #budget: MemoryBudget | undefined;
+  /** The part of the pool that new queries may fill. */
   readonly #limitBytes: number;
-  /** It has room for the growth beyond the limit. */
   readonly #held: MemoryBudget;
 
   constructor(budget: MemoryBudget | undefined, reclaim: LiveMemory["reclaim"]) {
-    this.#budget = budget;
-    this.#limitBytes = budget === undefined ? LIMIT_BYTES : Math.floor(budget.limitBytes * SHARE);
+    this.#held = new MemoryBudget("liveResults", budget);
+    this.#limitBytes = Math.floor(this.#held.limitBytes / GROWTH_FACTOR);
     this.resultBytesMax = Math.min(RESULT_BYTES_MAX, Math.floor(this.#limitBytes / 3));
-    this.#held = new MemoryBudget(Math.max(1, Math.floor(this.#limitBytes * GROWTH_FACTOR)));
     this.reclaim = reclaim;
   }
 
@@ -38,10 +39,9 @@ export class LiveMemory {
     return this.#held.heldBy(owner);
   }
 
-  /** Counts bytes that are taken already for another owner. */
-  move(bytes: number, from: string, to: string): void {
-    this.#held.give(bytes, from);
-    this.#held.charge(bytes, to);
+  /** Reserves `bytes` unconditionally. Call `requireRoom` before a reservation grows. */
+  charge(bytes: number, quota: MemoryQuota | undefined): Reservation {
+    return this.#held.charge(bytes, quota?.shareOwner, quota);
   }
 
   /** @param isNew Whether the query has given no result yet. */
@@ -53,22 +53,14 @@ export class LiveMemory {
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT` unless it `hasRoom`. */
-  take(bytes: number, isNew: boolean, owner: string | undefined): void {
-    if (!this.hasRoom(bytes, isNew, owner)) {
-      const limitBytes = owner === undefined ? this.#limitBytes : this.#newShareOf(owner);
-      const whose = owner === undefined ? "all live queries" : `the live queries of ${owner}`;
-      const message =
-        `not enough memory for this live query: the results of ${whose} are limited to ${limitBytes} bytes in ` +
-        "total; keep fewer or smaller live queries open, or give the server more memory";
-      throw new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { limitBytes } });
-    }
-    this.#held.charge(bytes, owner);
-    this.#budget?.charge(bytes);
-  }
-
-  give(bytes: number, owner: string | undefined): void {
-    this.#held.give(bytes, owner);
-    this.#budget?.give(bytes);
+  requireRoom(bytes: number, isNew: boolean, owner: string | undefined): void {
+    if (this.hasRoom(bytes, isNew, owner)) return;
+    const limitBytes = owner === undefined ? this.#limitBytes : this.#newShareOf(owner);
+    const whose = owner === undefined ? "all live queries" : `the live queries of ${owner}`;
+    const message =
+      `not enough memory for this live query: the results of ${whose} are limited to ${limitBytes} bytes in ` +
+      "total; keep fewer or smaller live queries open, or give the server more memory";
+    throw new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { limitBytes } });
   }
 
   #newShareOf(owner: string): number {

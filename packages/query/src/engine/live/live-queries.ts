@@ -15,8 +15,8 @@ import {
   type CancelSignal,
   type Environment,
   KvsError,
-  MemoryBudget,
   type Random,
+  Semaphore,
   type Timer,
   belongsToOwner,
   eitherSignal,
@@ -59,8 +59,6 @@ import { pollEndMs } from "../../rows/long-poll.ts";
 const KEPT_MS = 10_000;
 /** Where memory is short, a query without a poll goes after this time. */
 const KEPT_SHORTLY_MS = 1000;
-/** Each run holds a snapshot, and perhaps the memory of a sort. After a failover, all queries ask for one at once. */
-const RUNS_AT_ONCE = 8;
 /** Each poll brings the query again, and is looked up by all of its bytes. */
 const QUERY_BYTES_MAX: number = 256 << 10;
 
@@ -84,7 +82,7 @@ export class LiveQueries {
       memory: new LiveMemory(environment.memory, (owner) =>
         this.#forget(KEPT_SHORTLY_MS, Infinity, owner),
       ),
-      runs: new MemoryBudget(RUNS_AT_ONCE),
+      runs: new Semaphore("liveRuns"),
       deliveryTime: new DeliveryTime(rows.clock),
       onRerun: () => void this.#rerunCount++,
       onClosed: (query) => this.#remove(query),

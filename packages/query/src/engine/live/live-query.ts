@@ -17,7 +17,9 @@ import {
   CancelSource,
   type KvsError,
   ManyFields,
-  type MemoryBudget,
+  type Reservation,
+  type Semaphore,
+  type Slot,
   type Timer,
   groupOfOwner,
   isKvsError,
@@ -76,7 +78,7 @@ export interface LiveQueryDependencies {
   readonly feed: CommitFeed;
   readonly memory: LiveMemory;
   /** Each run takes 1 of it. */
-  readonly runs: MemoryBudget;
+  readonly runs: Semaphore;
   readonly deliveryTime: DeliveryTime;
   readonly onRerun: () => void;
   readonly onClosed: (query: LiveQuery) => void;
@@ -130,7 +132,7 @@ export class LiveQuery extends ManyFields {
   #postponed: CollectionCommit[] = [];
   #postponedBytes = 0;
   #nextRunMs = 0;
-  #chargedBytes = 0;
+  #charged: Reservation;
   /** Of the result that readers see while the query runs again. */
   #formerBytes = 0;
   /** The reads of `readOnce` that are under way, by their versions. Each belongs to a request. */
@@ -144,6 +146,7 @@ export class LiveQuery extends ManyFields {
     this.collection = options.collection;
     this.#options = options;
     this.#source = { ...options.collection.source(options.limits), kill: this.closed };
+    this.#charged = deps.memory.charge(0, this.#source.sortSpace.quota);
     this.#resultBytesMax = Math.min(
       deps.memory.resultBytesMax,
       options.limits.memoryBytes ?? Infinity,
@@ -193,13 +196,12 @@ export class LiveQuery extends ManyFields {
     const from = this.owner;
     const to = limits.memoryQuota?.shareOwner;
     if (to === undefined || from === to || groupOfOwner(from) === undefined) return;
-    const bytes = this.#chargedBytes;
+    const before = this.#charged;
     const moreRuns = runs.heldBy(from!) - runs.heldBy(to);
-    const holdsMore = memory.heldBy(from!) > memory.heldBy(to) + bytes;
+    const holdsMore = memory.heldBy(from!) > memory.heldBy(to) + before.bytes;
     if (moreRuns < 0 || !(holdsMore || (moreRuns > 0 && this.#state === "waiting"))) return;
-    memory.move(bytes, from!, to);
-    this.#source.sortSpace.quota!.add(-bytes);
-    limits.memoryQuota!.add(bytes);
+    this.#charged = memory.charge(before.bytes, limits.memoryQuota);
+    before.release();
     this.#options = { ...this.#options, limits };
     this.#source = { ...this.collection.source(limits), kill: this.closed };
     this.#ownerChange?.cancel();
@@ -210,7 +212,7 @@ export class LiveQuery extends ManyFields {
     this.#leave("closed");
     this.#closing.cancel(reason);
     this.#history = undefined;
-    this.#give(this.#chargedBytes);
+    this.#charged.release();
     this.#deps.onClosed(this);
     this.#wake();
   }
@@ -275,8 +277,7 @@ export class LiveQuery extends ManyFields {
     signal: CancelSignal | undefined,
   ): Promise<readonly LiveDocument[]> {
     const { runs, onRerun } = this.#deps;
-    const { owner } = this;
-    await runs.take(1, signal, owner);
+    const slot = await runs.take(signal, this.owner);
     const copy = new LiveQuery({ ...this.#deps, onClosed: () => undefined }, this.#options);
     const close = (): void => copy.close();
     signal?.addEventListener("abort", close);
@@ -288,7 +289,7 @@ export class LiveQuery extends ManyFields {
     } finally {
       signal?.removeEventListener("abort", close);
       close();
-      runs.give(1, owner);
+      slot.release();
     }
   }
 
@@ -319,8 +320,8 @@ export class LiveQuery extends ManyFields {
   forgetSteps(version: Timestamp): void {
     const before = this.#history?.bytes ?? 0;
     this.#history?.forgetUntil(version);
-    const freed = Math.min(before - (this.#history?.bytes ?? 0), this.#chargedBytes);
-    this.#give(freed);
+    const freed = Math.min(before - (this.#history?.bytes ?? 0), this.#charged.bytes);
+    this.#charged.add(-freed);
   }
 
   /** Keeps a commit that is delivered while the query runs. */
@@ -435,23 +436,22 @@ export class LiveQuery extends ManyFields {
 
   /** Waits for room for a run, and starts the timer of rule 5. @returns What to call when the run has ended. */
   async #beginRun(): Promise<() => void> {
-    const { rows, runs } = this.#deps;
-    const owner = await this.#takeRun();
+    const { rows } = this.#deps;
+    const slot = await this.#takeRun();
     const { runMsMax } = this.#options;
-    if (runMsMax === undefined) return () => runs.give(1, owner);
+    if (runMsMax === undefined) return () => slot.release();
     const isIdle = rows.clock.monotonicMs() - this.polledAtMs >= ABANDONED_MS;
     if (this.isStarting && this.waiting.size === 0 && isIdle) this.close();
     const timer = rows.clock.schedule(runMsMax, () => this.close(runTooSlow(runMsMax)));
     return () => {
       timer.cancel();
-      runs.give(1, owner);
+      slot.release();
     };
   }
 
-  /** @returns The owner under which it has taken the room. */
-  async #takeRun(): Promise<string | undefined> {
+  /** Waits for a slot, and begins anew if the query's owner changes meanwhile. */
+  async #takeRun(): Promise<Slot> {
     for (;;) {
-      const { owner } = this;
       const change = new CancelSource();
       this.#ownerChange = change;
       // A listener that stayed on `closed` would be kept for each run of the query's life.
@@ -459,8 +459,7 @@ export class LiveQuery extends ManyFields {
       throwIfCanceled(this.closed);
       this.closed.addEventListener("abort", cancel);
       try {
-        await this.#deps.runs.take(1, change.signal, owner);
-        return owner;
+        return await this.#deps.runs.take(change.signal, this.owner);
       } catch (error) {
         if (!change.signal.aborted) throw error;
       } finally {
@@ -579,7 +578,7 @@ export class LiveQuery extends ManyFields {
       (this.#result?.bytes ?? 0) +
       this.#formerBytes +
       (this.#history?.bytes ?? 0) -
-      this.#chargedBytes;
+      this.#charged.bytes;
     const { quota } = this.#source.sortSpace;
     if (quota?.hasSpare(missing()) === false) this.forgetSteps(this.#version);
     const isNew = this.#history === undefined;
@@ -587,17 +586,11 @@ export class LiveQuery extends ManyFields {
       memory.reclaim(memory.hasRoom(missing(), isNew, undefined) ? this.owner : undefined);
     throwIfCanceled(this.closed);
     const bytes = missing();
-    if (bytes <= 0) return this.#give(-bytes);
-    quota?.require(bytes);
-    memory.take(bytes, isNew, this.owner);
-    quota?.add(bytes);
-    this.#chargedBytes += bytes;
-  }
-
-  #give(bytes: number): void {
-    this.#deps.memory.give(bytes, this.owner);
-    this.#source.sortSpace.quota?.add(-bytes);
-    this.#chargedBytes -= bytes;
+    if (bytes > 0) {
+      quota?.require(bytes);
+      memory.requireRoom(bytes, isNew, this.owner);
+    }
+    this.#charged.add(bytes);
   }
 
   #fail(error: unknown): void {

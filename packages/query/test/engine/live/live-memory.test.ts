@@ -1,16 +1,21 @@
 import { MemoryBudget, subjectOwner } from "@kvs/env/internal";
+import { type MemoryQuota } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { LiveMemory } from "../../../src/engine/live/live-memory.ts";
 
 const [ADA, BOB] = ["ada", "bob"].map((name) => subjectOwner(name, "acme")) as [string, string];
 
+function quotaOf(shareOwner: string | undefined): MemoryQuota {
+  return { shareOwner, hasSpare: () => true, require: () => {}, add: () => {} };
+}
+
 /** Live queries get 1,200 of the 4,800 bytes. Ada holds 100, Bob 40, and another tenant 200. */
 function filledMemory(): { memory: LiveMemory; budget: MemoryBudget } {
   const budget = new MemoryBudget(4800);
   const memory = new LiveMemory(budget, () => {});
-  memory.take(200, true, "zenith");
-  memory.take(100, true, ADA);
-  memory.take(40, true, BOB);
+  memory.charge(200, quotaOf("zenith"));
+  memory.charge(100, quotaOf(ADA));
+  memory.charge(40, quotaOf(BOB));
   return { memory, budget };
 }
 
@@ -21,10 +26,13 @@ test.for<[string, string | undefined, number, number]>([
 ])("new queries may fill the limit of %s, and no more", ([whose, owner, limitBytes, heldBytes]) => {
   const { memory, budget } = filledMemory();
 
-  memory.take(limitBytes - heldBytes, true, owner);
+  memory.requireRoom(limitBytes - heldBytes, true, owner);
+  memory.charge(limitBytes - heldBytes, quotaOf(owner));
 
   expect(budget.usedBytes).toBe(340 + limitBytes - heldBytes);
-  expect(() => memory.take(1, true, owner)).toThrow(`${whose} are limited to ${limitBytes} bytes`);
+  expect(() => memory.requireRoom(1, true, owner)).toThrow(
+    `${whose} are limited to ${limitBytes} bytes`,
+  );
 });
 
 test("open queries may grow to one and a half times the limit", () => {
@@ -35,14 +43,14 @@ test("open queries may grow to one and a half times the limit", () => {
   expect(fits).toEqual([true, false]);
 });
 
-test("bytes that are moved count for their new owner, until it gives them back", () => {
+test("a live query's bytes count for the owner of its quota and as request memory, until they are released", () => {
   const { memory, budget } = filledMemory();
 
-  memory.move(60, ADA, BOB);
-  memory.give(90, BOB);
+  memory.charge(60, quotaOf(ADA)).release();
+  memory.charge(10, quotaOf(BOB));
 
-  expect([memory.heldBy(ADA), memory.heldBy(BOB)]).toEqual([40, 10]);
-  expect([memory.usedBytes, budget.usedBytes]).toEqual([250, 250]);
+  expect([memory.heldBy(ADA), memory.heldBy(BOB)]).toEqual([100, 50]);
+  expect([memory.usedBytes, budget.usedBytes]).toEqual([350, 350]);
 });
 
 test("one result may take a third of the limit, and never more than 16 MiB", () => {
