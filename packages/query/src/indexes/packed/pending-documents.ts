@@ -20,11 +20,11 @@ import {
   KvsError,
   MemoryBudget,
   Mutex,
+  type Reservation,
   type Timer,
   scheduleUpkeep,
 } from "@kvs/env/internal";
 import type { Timestamp } from "@kvs/txn";
-import type { QueryMemory } from "../../language/query-memory.ts";
 import { showValue } from "../../language/show-value.ts";
 import { keyOfRow, rowKey, storedDocument } from "../../rows/rows.ts";
 import type { PackedIndex, PackedQuery } from "./packed-view.ts";
@@ -44,8 +44,6 @@ import { type DatabaseOf, StepMemory } from "./step-memory.ts";
 
 /** The derived forms of one query. Writers wait long before that, so only a transaction of tens of megabytes reaches it. */
 const SET_BYTES_MAX: number = 192 << 20;
-/** On a server, the part of the memory of requests that large sets in the cache may hold, and that queries may derive from their transactions' writes. */
-const SERVER_SHARE = 1 / 2;
 /** What a query derives from its transaction's writes without being counted, so that large transactions do not fail small ones. */
 const FREE_BYTES: number = 1 << 20;
 /**
@@ -117,17 +115,15 @@ export class PendingCache {
   #usedMs = 0;
 
   /** @param requests The memory of a server's requests. */
-  constructor(clock: Clock, requests?: QueryMemory, databaseOf: DatabaseOf = () => undefined) {
+  constructor(clock: Clock, requests?: MemoryBudget, databaseOf: DatabaseOf = () => undefined) {
     this.#clock = clock;
     this.steps = new StepMemory(requests, databaseOf);
-    const shareBytes = Math.ceil((requests?.limitBytes ?? Infinity) * SERVER_SHARE);
-    const bytesMax = Math.min(SET_BYTES_MAX, shareBytes);
-    this.#large = new FairCache(bytesMax);
     this.#memory = requests && {
       requests,
-      derived: new MemoryBudget(bytesMax),
-      held: new MemoryBudget("pendingSets", requests.limitBytes),
+      derived: new MemoryBudget("searchedWrites", requests),
+      held: new MemoryBudget("pendingSets", requests),
     };
+    this.#large = new FairCache(this.#memory?.derived.limitBytes ?? SET_BYTES_MAX);
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT`; errors of reading. */
@@ -182,8 +178,7 @@ export class PendingCache {
       const fits =
         owner === undefined ? held.usedBytes === 0 || held.fits(bytes) : held.fits(0, owner);
       if (!fits) throw tooMuchHeld(held, owner);
-      held.charge(bytes, owner);
-      set.holders = { owner, count: 0 };
+      set.holders = { reservation: held.charge(bytes, owner), count: 0 };
       set.recount(requests);
     }
     const { holders } = set;
@@ -191,7 +186,7 @@ export class PendingCache {
     return () => {
       if (--holders.count > 0) return;
       set.holders = undefined;
-      held.give(bytes, holders.owner);
+      holders.reservation.release();
       set.recount(requests);
     };
   }
@@ -306,7 +301,7 @@ function drop(set: PendingSet | undefined): void {
   entry.evict();
 }
 
-function isTight({ waitingCount, usedBytes, limitBytes }: QueryMemory): boolean {
+function isTight({ waitingCount, usedBytes, limitBytes }: MemoryBudget): boolean {
   return waitingCount > 0 || usedBytes > TIGHT_PART * limitBytes;
 }
 
@@ -315,7 +310,7 @@ interface OwnMemory {
   readonly derived: MemoryBudget;
   /** The finished sets of open queries, whoever wrote their documents. */
   readonly held: MemoryBudget;
-  readonly requests: QueryMemory;
+  readonly requests: MemoryBudget;
 }
 
 interface CachedSets {
@@ -346,10 +341,10 @@ class PendingSet implements PendingDocuments<unknown> {
   /** Where it is cached, or was. */
   kept: { readonly room: FairCache; readonly entry: CacheEntry } | undefined;
   /** The open queries that keep it: see `PendingCache.hold`. */
-  holders: { readonly owner: string | undefined; count: number } | undefined;
+  holders: { readonly reservation: Reservation; count: number } | undefined;
   /** Whether a server's cache has it as a large set. */
   isCachedLarge = false;
-  #chargedBytes = 0;
+  #charged: Reservation | undefined;
 
   constructor(generation: number) {
     this.generation = generation;
@@ -359,15 +354,12 @@ class PendingSet implements PendingDocuments<unknown> {
    * Counts it as memory of requests, once for the cache and its queries together. The cache gives way to requests, but an idle
    * cursor stays for minutes, and all long requests would wait for it. So queries alone are charged only until that memory is tight.
    */
-  recount(requests: QueryMemory): void {
-    const beforeBytes = this.#chargedBytes;
+  recount(requests: MemoryBudget): void {
+    const charged = (this.#charged ??= requests.charge(0));
     const roomBytes =
-      Math.floor(TIGHT_PART * requests.limitBytes) - requests.usedBytes + beforeBytes;
+      Math.floor(TIGHT_PART * requests.limitBytes) - requests.usedBytes + charged.bytes;
     const heldBytesMax = this.holders === undefined ? 0 : Math.max(0, roomBytes);
-    const bytes = Math.min(Math.ceil(this.bytes), this.isCachedLarge ? Infinity : heldBytesMax);
-    this.#chargedBytes = bytes;
-    if (bytes > beforeBytes) requests.charge(bytes - beforeBytes);
-    else if (bytes < beforeBytes) requests.give(beforeBytes - bytes);
+    charged.resize(Math.min(Math.ceil(this.bytes), this.isCachedLarge ? Infinity : heldBytesMax));
   }
 
   add(name: string, id: PendingId): void {
@@ -421,9 +413,15 @@ class SetMaker<Derived> {
 
   async make(rows: readonly PendingRow[], memory: OwnMemory | undefined): Promise<PendingSet> {
     const set = this.#set;
-    const { turns, index } = this.#source;
+    const { turns, index, shareOwner } = this.#source;
     const names = await this.#listIds(rows);
-    let [ownBytes, takenBytes] = [0, 0];
+    const held = memory?.derived.charge(0, shareOwner);
+    let ownBytes = 0;
+    const countOwn = (bytes: number): void => {
+      ownBytes += bytes;
+      if (ownBytes <= FREE_BYTES || held?.tryAdd(Math.ceil(bytes)) !== false) return;
+      throw tooMuchPending(index.name, names.length, memory!.derived.shareOf(shareOwner));
+    };
     try {
       for (const [at, name] of names.entries()) {
         const hiddenKey = this.#hidden.get(name);
@@ -442,26 +440,12 @@ class SetMaker<Derived> {
         set.add(name, id);
         if (set.bytes > SET_BYTES_MAX)
           throw tooMuchPending(index.name, names.length, SET_BYTES_MAX);
-        if (memory === undefined || !this.#ownRows.has(name)) continue;
-        if ((ownBytes += id.bytes) > FREE_BYTES) takenBytes += this.#take(memory, id, names.length);
+        if (this.#ownRows.has(name)) countOwn(id.bytes);
       }
       return set;
     } finally {
-      memory?.derived.give(takenBytes, this.#source.shareOwner);
-      memory?.requests.give(takenBytes);
+      held?.release();
     }
-  }
-
-  /** @returns The bytes that it has taken. @throws {KvsError} `MEMORY_LIMIT`. */
-  #take({ derived, requests }: OwnMemory, id: PendingId, count: number): number {
-    const bytes = Math.ceil(id.bytes);
-    const { index, shareOwner: owner } = this.#source;
-    if (!derived.tryTake(bytes, owner)) {
-      const limitBytes = owner === undefined ? derived.limitBytes : derived.shareOf(owner);
-      throw tooMuchPending(index.name, count, limitBytes);
-    }
-    requests.charge(bytes);
-    return bytes;
   }
 
   /** @returns The names of all ids, in order. */
@@ -512,7 +496,7 @@ class SetMaker<Derived> {
 }
 
 function tooMuchHeld(held: MemoryBudget, owner: string | undefined): KvsError<"MEMORY_LIMIT"> {
-  const limitBytes = owner === undefined ? held.limitBytes : held.shareOf(owner);
+  const limitBytes = held.shareOf(owner);
   const subject = owner === undefined ? "this server" : owner;
   const message =
     `the open searches of ${subject} would hold more than ${limitBytes} bytes of documents that are waiting ` +

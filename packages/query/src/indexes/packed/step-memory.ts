@@ -1,10 +1,7 @@
-import { MemoryBudget } from "@kvs/env";
-import type { QueryMemory } from "../../language/query-memory.ts";
+import { type MemoryBudget, Semaphore, poolSize } from "@kvs/env/internal";
 
 /** About the most that a step holds: a slice of documents, and what a kind makes of them. */
 const STEP_BYTES: number = 48 << 20;
-/** With two, one step computes while another waits for its commit. More would share the same thread. */
-const STEPS_AT_ONCE = 2;
 /** The part of a server's memory for requests that a step counts for at most. Most steps need far less than `STEP_BYTES`. */
 const STEP_PART_MAX = 1 / 4;
 
@@ -21,30 +18,29 @@ export type DatabaseOf = (space: number) => string | undefined;
  * 3. A server on which two steps would take more than half of that memory runs one at a time.
  */
 export class StepMemory {
-  /** Each step takes 1 of it. */
-  readonly #places: MemoryBudget;
-  readonly #requests: QueryMemory | undefined;
+  readonly #slots: Semaphore;
+  readonly #requests: MemoryBudget | undefined;
   readonly #databaseOf: DatabaseOf;
 
   /** @param requests The memory of a server's requests. */
-  constructor(requests: QueryMemory | undefined, databaseOf: DatabaseOf) {
-    const isSmall = (requests?.limitBytes ?? Infinity) < 2 * STEPS_AT_ONCE * STEP_BYTES;
-    this.#places = new MemoryBudget(isSmall ? 1 : STEPS_AT_ONCE);
+  constructor(requests: MemoryBudget | undefined, databaseOf: DatabaseOf) {
+    const isSmall = (requests?.limitBytes ?? Infinity) < 2 * poolSize("indexSteps") * STEP_BYTES;
+    this.#slots = new Semaphore("indexSteps", isSmall ? 1 : undefined);
     this.#requests = requests;
     this.#databaseOf = databaseOf;
   }
 
   /** Runs a step for the collection of this space, once it is its turn. */
   async run<T>(space: number, step: () => Promise<T>): Promise<T> {
-    if (!this.#places.tryTake(1)) await this.#places.takeInTurn(1, this.#databaseOf(space));
+    const slot = this.#slots.tryTake() ?? (await this.#slots.takeInTurn(this.#databaseOf(space)));
     const requests = this.#requests;
     const bytes = Math.min(STEP_BYTES, Math.floor((requests?.limitBytes ?? 0) * STEP_PART_MAX));
-    requests?.charge(bytes);
+    const held = requests?.charge(bytes);
     try {
       return await step();
     } finally {
-      requests?.give(bytes);
-      this.#places.give(1);
+      held?.release();
+      slot.release();
     }
   }
 }
