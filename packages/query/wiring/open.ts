@@ -1,5 +1,5 @@
 import { totalmem } from "node:os";
-import { type Environment, MemoryBudget, MemoryDisk } from "@kvs/env";
+import { type Environment, MemoryBudget, MemoryDisk, poolSize } from "@kvs/env/internal";
 import { canonicalPath, createNodeEnvironment, withoutLinks } from "@kvs/node/internal";
 import { groupMemoryBytes } from "@kvs/node/control-group/internal";
 import {
@@ -84,18 +84,18 @@ function refuseSharing(): never {
 /** In memory the log only costs space. */
 const SMALL_LOG = { segmentBytes: 1 << 20, checkpointLogBytes: 4 << 20 };
 
-/**
- * What sorts of all databases in this process hold together; one has half of it. A sort of 700,000 documents takes 500 to
- * 530 MB of resident memory with this, 128 MB of them the page cache, and 670 MB with 256 MB, for V8 lets the heap grow to
- * several times what is in use.
- */
-const SORT_BYTES_MAX: number = 64 << 20;
 /** Of the machine, or of the control group that the process is in. */
 const SORT_SHARE = 1 / 6;
 
 const LIMIT_BYTES: number = groupMemoryBytes() ?? totalmem();
+/**
+ * What sorts of all databases in this process hold together; one has half of it. A sort of 700,000 documents takes 500 to
+ * 530 MB of resident memory with 64 MB here, 128 MB of them the page cache, and 670 MB with 256 MB, for V8 lets the heap grow to
+ * several times what is in use.
+ */
 const SORT_MEMORY: MemoryBudget = new MemoryBudget(
-  Math.min(SORT_BYTES_MAX, Math.floor(LIMIT_BYTES * SORT_SHARE)),
+  "embeddedSorts",
+  Math.min(poolSize("embeddedSorts"), Math.floor(LIMIT_BYTES * SORT_SHARE)),
 );
 
 const lost: FinalizationRegistry<() => void> = new FinalizationRegistry((release) => release());

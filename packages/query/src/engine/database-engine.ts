@@ -48,8 +48,6 @@ import { StoredAnswers } from "../rows/stored-answers.ts";
 import { thresholdsOf } from "../rows/thresholds.ts";
 import { TokenSeals } from "../rows/token-seals.ts";
 
-/** What sorts may hold where the environment has no budget. */
-const MEMORY_BYTES: number = 64 << 20;
 /** How often an engine frees dropped collections. A sweep reads at most one row for each collection in use. */
 const NAME_SWEEP_MS = 30_000;
 
@@ -364,7 +362,7 @@ function sortSpaceOf(
   environment: Environment,
   temporaryFile: SortSpace["temporaryFile"],
 ): SortSpace {
-  const { sortMemory = new MemoryBudget(MEMORY_BYTES), whenLost } = environment;
+  const { sortMemory = new MemoryBudget("embeddedSorts"), whenLost } = environment;
   const { memory = sortMemory } = environment;
   const budget = TurnBudget.of(environment.clock);
   const decoding = environment.memory && new DecodingMemory(environment.memory, budget);

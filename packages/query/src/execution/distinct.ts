@@ -10,13 +10,18 @@ import {
   encodeDocument,
   isDocument,
 } from "@kvs/codec/internal";
-import { type Steps, finish } from "@kvs/env/internal";
+import { type Reservation, type Steps, finish } from "@kvs/env/internal";
 import { collate } from "../language/collation/collation.ts";
 import { type DocumentPath, indexOfName, readMember } from "../language/document-path.ts";
 import { isArray, isObject } from "../language/filter/value-kind.ts";
 import { keyBytes, keyOf } from "../language/map-key.ts";
 import { queryError } from "../language/query-error.ts";
-import { ExternalSorter, type SortSpace, sizeOf } from "../language/sort/external-sorter.ts";
+import {
+  ExternalSorter,
+  type SortSpace,
+  chargeQuery,
+  sizeOf,
+} from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { withMembers } from "../language/stored-members.ts";
 import { type DocumentSink } from "../language/stored/document-sink.ts";
@@ -99,10 +104,11 @@ class SeenValues {
   readonly #keys = new Set<string | number>();
   readonly #space: SortSpace;
   #leftBytes = SEEN_STEP_BYTES;
-  #takenBytes = 0;
+  readonly #taken: Reservation;
 
   constructor(space: SortSpace) {
     this.#space = space;
+    this.#taken = chargeQuery(space, 0);
   }
 
   readonly has = (value: DocumentValue): boolean =>
@@ -118,16 +124,14 @@ class SeenValues {
   /** Gives its memory back. A second call does nothing. */
   close(): void {
     this.#keys.clear();
-    this.#space.memory.give(this.#takenBytes);
-    this.#takenBytes = 0;
+    this.#taken.release();
   }
 
   #grow(): boolean {
     const { memory, queryBytes = Infinity } = this.#space;
-    const isWithinShare = this.#takenBytes < Math.min(memory.limitBytes, queryBytes) * SEEN_SHARE;
+    const isWithinShare = this.#taken.bytes < Math.min(memory.limitBytes, queryBytes) * SEEN_SHARE;
     const isPlentiful = memory.usedBytes < memory.limitBytes / 2;
-    if (!isWithinShare || !isPlentiful || !memory.tryTake(SEEN_STEP_BYTES)) return false;
-    this.#takenBytes += SEEN_STEP_BYTES;
+    if (!isWithinShare || !isPlentiful || !this.#taken.tryAdd(SEEN_STEP_BYTES)) return false;
     this.#leftBytes += SEEN_STEP_BYTES;
     return true;
   }

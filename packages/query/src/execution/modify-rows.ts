@@ -1,5 +1,6 @@
 import { type DocumentValue } from "@kvs/codec";
 import {
+  type Reservation,
   type Soon,
   type Steps,
   andThen,
@@ -61,7 +62,7 @@ export class ModifyRows implements Modifier {
   readonly collection: StoredCollection;
   readonly #call: ModifyCall;
   /** The memory that documents have gained by their updates. It is counted until their write has ended. */
-  #grownBytes = 0;
+  #grown: Reservation | undefined;
 
   constructor(call: ModifyCall, collection: StoredCollection) {
     this.#call = call;
@@ -310,12 +311,12 @@ export class ModifyRows implements Modifier {
   /** @throws {KvsError} `MEMORY_LIMIT`. */
   #takeGrown({ given }: WriteOperation, beforeBytes: number, after: Uint8Array): void {
     const bytes = after.length - beforeBytes - (given.content?.length ?? 0);
-    this.#grownBytes += this.#call.documents.rows.sortSpace.decoding?.takeForGrowth(bytes) ?? 0;
+    this.#grown = this.#call.documents.rows.sortSpace.decoding?.takeForGrowth(bytes, this.#grown);
   }
 
   #giveGrown(): void {
-    if (this.#grownBytes > 0) this.#call.documents.rows.sortSpace.decoding!.give(this.#grownBytes);
-    this.#grownBytes = 0;
+    this.#grown?.release();
+    this.#grown = undefined;
   }
 }
 

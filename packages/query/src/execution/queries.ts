@@ -165,8 +165,8 @@ class FoundDocuments implements Batches<FoundDocument> {
     const data = await (sortSpace.decoding && !isShortDocument(document.data.length, execution)
       ? sortSpace.decoding.run(await decodedSizeInTurns(document.data, execution), project)
       : project());
-    const bytes = sortSpace.decoding?.takeForGrowth(data.length - document.data.length) ?? 0;
-    if (bytes > 0) afterTurns(clock, TURNS_KEPT, () => sortSpace.decoding!.give(bytes));
+    const held = sortSpace.decoding?.takeForGrowth(data.length - document.data.length);
+    if (held !== undefined) afterTurns(clock, TURNS_KEPT, () => held.release());
     return { data };
   }
 }

@@ -36,7 +36,7 @@ import { NO_COLLECTION } from "../plans/describe-plan.ts";
 import { DocumentSearch, type Need } from "../plans/document-search.ts";
 import { type Step, type Sink } from "../plans/plan-reader.ts";
 import { QueryMeter } from "../plans/query-meter.ts";
-import { ExternalSorter } from "../language/sort/external-sorter.ts";
+import { ExternalSorter, chargeQuery } from "../language/sort/external-sorter.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../language/sort/sort-key.ts";
 import { type StoredDocument, headOf } from "../language/sort/sorted-runs.ts";
 import { withMembers } from "../language/stored-members.ts";
@@ -593,9 +593,8 @@ export class QueryExecution extends ManyFields implements Turns {
    * that was taken to read it is given back after a few turns.
    */
   async #testLong(document: StoredDocument): Promise<Match | undefined> {
-    const { memory, decoding } = this.#source.sortSpace;
-    const bytes = DOCUMENT_COPIES * document.data.length;
-    memory.charge(bytes);
+    const { decoding } = this.#source.sortSpace;
+    const held = chargeQuery(this.#source.sortSpace, DOCUMENT_COPIES * document.data.length);
     try {
       const condition = this.#shapeCondition();
       const shape = condition && (await condition.largeShapeIn(document.data, this));
@@ -606,7 +605,7 @@ export class QueryExecution extends ManyFields implements Turns {
       if (!(await condition.holds(shape, { turns: this, decoding }))) return undefined;
       return await this.#testMembers(document, after);
     } finally {
-      memory.give(bytes);
+      held.release();
     }
   }
 

@@ -5,8 +5,9 @@ import {
   compareBytes,
   copyBytes,
 } from "@kvs/codec/internal";
-import { ManyFields, isKvsError } from "@kvs/env";
+import { ManyFields, type Reservation, isKvsError } from "@kvs/env";
 import { KeySorter, type RowBytes, encodePuts } from "@kvs/txn/internal";
+import { chargeQuery } from "../language/sort/external-sorter.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, storedDocument } from "../rows/rows.ts";
 import { flagKeys } from "./index-changes.ts";
@@ -66,14 +67,14 @@ export class EntryRun extends ManyFields {
   /** True while every document has one entry and is unchanged. */
   #isAllPlain = true;
   #writtenCount = 0;
-  #heldBytes = STEP_BYTES;
+  readonly #held: Reservation;
 
   constructor(rows: RowAccess, index: Index) {
     super();
     this.#rows = rows;
     this.#index = index;
     this.#names = namesOf([index]);
-    rows.sortSpace.memory.charge(STEP_BYTES);
+    this.#held = chargeQuery(rows.sortSpace, STEP_BYTES);
   }
 
   get documentCount(): number {
@@ -91,11 +92,10 @@ export class EntryRun extends ManyFields {
     const count = this.#keyStarts.length + this.documentCount;
     // The arrays double when they grow.
     const wantedBytes = 2 * (this.#bytes.position + NUMBERS_BYTES * count);
-    while (wantedBytes > this.#heldBytes) {
-      if (this.#heldBytes >= BYTES_MAX) return false;
+    while (wantedBytes > this.#held.bytes) {
+      if (this.#held.bytes >= BYTES_MAX) return false;
       if (memory.usedBytes > memory.limitBytes * USED_SHARE_MAX) return false;
-      if (!memory.tryTake(STEP_BYTES)) return false;
-      this.#heldBytes += STEP_BYTES;
+      if (!this.#held.tryAdd(STEP_BYTES)) return false;
     }
     return true;
   }
@@ -241,8 +241,7 @@ export class EntryRun extends ManyFields {
   }
 
   release(): void {
-    this.#rows.sortSpace.memory.give(this.#heldBytes);
-    this.#heldBytes = 0;
+    this.#held.release();
   }
 }
 

@@ -1,6 +1,12 @@
-import { KvsError, MemoryBudget, type Soon, type TurnBudget } from "@kvs/env";
+import {
+  KvsError,
+  type MemoryBudget,
+  type Reservation,
+  Semaphore,
+  type Soon,
+  type TurnBudget,
+} from "@kvs/env/internal";
 import { type MemoryQuota } from "@kvs/protocol";
-import { CountedMemory, type QueryMemory } from "./query-memory.ts";
 
 /** Smaller values are bounded by the number of requests. */
 const FREE_BYTES: number = 1 << 20;
@@ -15,7 +21,7 @@ const RESULT_COPIES = 8;
 interface Part {
   readonly maxBytes: number;
   readonly quota?: MemoryQuota | undefined;
-  readonly place: MemoryBudget;
+  readonly slots: Semaphore;
 }
 
 /**
@@ -28,28 +34,27 @@ interface Part {
 export class DecodingMemory {
   /** What one decoding may take. */
   readonly maxBytes: number;
-  readonly #memory: QueryMemory;
-  /** It has room for one decoding. */
-  readonly #place: MemoryBudget;
+  readonly #memory: MemoryBudget;
+  readonly #slots: Semaphore;
   readonly #turns: TurnBudget | undefined;
   readonly #quota: MemoryQuota | undefined;
 
   /** @param turns Names the owner of work that has no quota, such as the keys of indexes that a write computes. */
   constructor(
-    memory: QueryMemory,
+    memory: MemoryBudget,
     turns?: TurnBudget,
-    { maxBytes, quota, place }: Part = { maxBytes: Infinity, place: new MemoryBudget(1) },
+    { maxBytes, quota, slots }: Part = { maxBytes: Infinity, slots: new Semaphore("decodings") },
   ) {
-    this.#memory = quota === undefined ? memory : new CountedMemory(memory, quota);
+    this.#memory = memory;
     this.#quota = quota;
-    this.#place = place;
+    this.#slots = slots;
     this.#turns = turns;
     this.maxBytes = Math.min(maxBytes, Math.floor(memory.limitBytes * SHARE));
   }
 
   /** The same memory, for a query that may take only so much of it. */
   within(maxBytes: number, quota?: MemoryQuota): DecodingMemory {
-    return new DecodingMemory(this.#memory, this.#turns, { maxBytes, quota, place: this.#place });
+    return new DecodingMemory(this.#memory, this.#turns, { maxBytes, quota, slots: this.#slots });
   }
 
   /**
@@ -62,18 +67,18 @@ export class DecodingMemory {
     if (bytes > this.maxBytes) throw tooLarge(bytes, this.maxBytes);
     return this.#inTurn(async () => {
       this.#quota?.require(bytes);
-      this.#memory.charge(bytes);
+      const held = this.#memory.charge(bytes, undefined, this.#quota);
       try {
         return await body();
       } finally {
-        this.#memory.give(bytes);
+        held.release();
       }
     });
   }
 
   /** Runs `body`, which may hold values of unknown size while it waits for turns. Only one at a time may wait so. */
   alone<T>(body: () => Soon<T>): Soon<T> {
-    if (!this.#place.fits(1)) return this.#inTurn(body);
+    if (!this.#slots.hasRoom()) return this.#inTurn(body);
     const result = body();
     return result instanceof Promise ? this.#inTurn(() => result) : result;
   }
@@ -81,12 +86,12 @@ export class DecodingMemory {
   async #inTurn<T>(body: () => Soon<T>): Promise<T> {
     const turns = this.#turns;
     const owner = turns?.owner;
-    await this.#place.takeInTurn(1, this.#quota?.shareOwner ?? owner);
+    const slot = await this.#slots.takeInTurn(this.#quota?.shareOwner ?? owner);
     if (turns !== undefined) turns.owner = owner;
     try {
       return await body();
     } finally {
-      this.#place.give(1);
+      slot.release();
     }
   }
 
@@ -94,21 +99,17 @@ export class DecodingMemory {
    * Takes memory for a result that is longer than its request and its document, which are counted already: an
    * expression of a hundred bytes can make 16 MB. The result exists, so it cannot wait.
    *
-   * @returns What the caller has to `give` back.
+   * @param held What earlier calls have returned. It grows, and is returned again.
    * @throws {KvsError} `MEMORY_LIMIT`.
    */
-  takeForGrowth(grownBytes: number): number {
-    if (grownBytes <= FREE_GROWTH_BYTES) return 0;
+  takeForGrowth(grownBytes: number, held?: Reservation): Reservation | undefined {
+    if (grownBytes <= FREE_GROWTH_BYTES) return held;
     const bytes = RESULT_COPIES * grownBytes;
     const { usedBytes, limitBytes } = this.#memory;
     if (usedBytes + bytes > limitBytes) throw noRoom(bytes, limitBytes);
     this.#quota?.require(bytes);
-    this.#memory.charge(bytes);
-    return bytes;
-  }
-
-  give(bytes: number): void {
-    this.#memory.give(bytes);
+    held?.add(bytes);
+    return held ?? this.#memory.charge(bytes, undefined, this.#quota);
   }
 }
 

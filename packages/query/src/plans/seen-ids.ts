@@ -1,4 +1,5 @@
-import { type SortSpace } from "../language/sort/external-sorter.ts";
+import { type Reservation } from "@kvs/env";
+import { type SortSpace, chargeQuery } from "../language/sort/external-sorter.ts";
 import { stringOf } from "./intervals.ts";
 
 /** What the ids of one query may take: about 500,000 generated ones, and half of what all requests share. */
@@ -15,8 +16,7 @@ export class SeenIds {
   isGrowing = true;
   readonly #ids = new Set<string>();
   readonly #space: SortSpace;
-  /** Apart from this object, so that it can be given back when a cursor is lost. */
-  readonly #taken = { bytes: 0 };
+  #taken: Reservation | undefined;
   #bytes = 0;
 
   constructor(space: SortSpace) {
@@ -38,25 +38,29 @@ export class SeenIds {
     if (!this.isGrowing) return true;
     this.#ids.add(id);
     this.#bytes += ID_BYTES + id.length;
-    if (this.#bytes > this.#taken.bytes + STEP_BYTES) this.#takeMore();
+    if (this.#bytes > (this.#taken?.bytes ?? 0) + STEP_BYTES)
+      this.#taken = growUntilLost(this, this.#space, this.#taken, STEP_BYTES);
     return true;
   }
 
   close(): void {
-    giveBack(this.#space, this.#taken);
-  }
-
-  #takeMore(): void {
-    const [space, taken] = [this.#space, this.#taken];
-    if (taken.bytes === 0) space.whenLost?.(this, () => giveBack(space, taken));
-    space.quota?.require(STEP_BYTES);
-    space.memory.charge(STEP_BYTES);
-    taken.bytes += STEP_BYTES;
+    this.#taken?.release();
   }
 }
 
-/** Gives back the memory that a query has taken. A second call does nothing. */
-export function giveBack({ memory }: SortSpace, taken: { bytes: number }): void {
-  if (taken.bytes > 0) memory.give(taken.bytes);
-  taken.bytes = 0;
+/**
+ * Grows the reservation of a reader by `bytes`, and returns it. The first call creates the
+ * reservation, which is also released if the reader is garbage-collected without being closed.
+ */
+export function growUntilLost(
+  reader: object,
+  space: SortSpace,
+  held: Reservation | undefined,
+  bytes: number,
+): Reservation {
+  space.quota?.require(bytes);
+  const reservation = held ?? chargeQuery(space, 0);
+  if (held === undefined) space.whenLost?.(reader, () => reservation.release());
+  reservation.add(bytes);
+  return reservation;
 }

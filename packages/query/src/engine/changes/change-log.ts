@@ -249,8 +249,8 @@ export class ChangeLog implements ChangeStage {
   #charged<T>(bytes: number, work: Promise<T>): Promise<T> {
     const { memory } = this.#deps;
     if (memory === undefined || bytes <= UNCHARGED_BYTES) return work;
-    memory.charge(bytes);
-    return work.finally(() => memory.give(bytes));
+    const held = memory.charge(bytes);
+    return work.finally(() => held.release());
   }
 
   #sendUnchanged(commit: Commit): Sent {

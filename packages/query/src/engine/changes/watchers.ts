@@ -131,8 +131,7 @@ export class Watchers {
     const read = await this.#reading.run(() => this.#read(from, itemsMax, encoder));
     const { start, found, place, isAll, heldBytes } = read;
     const step = { changes: [], place, isAll, beganWithin: start.ordinal < start.count };
-    const { memory } = this.#rows.sortSpace;
-    memory.charge(COPIES * heldBytes);
+    const held = this.#rows.sortSpace.memory.charge(COPIES * heldBytes);
     try {
       const shown = found.length > 0 && encoder.hide ? await encoder.hide(found) : found;
       if (itemsMax === 0 || start.phase !== 1)
@@ -140,7 +139,7 @@ export class Watchers {
       const end = { ...start, phase: 2 };
       return { ...step, changes: await encoder.invalidate(end), place: end };
     } finally {
-      memory.give(COPIES * heldBytes);
+      held.release();
     }
   }
 

@@ -13,7 +13,7 @@ import {
   takeMember,
 } from "@kvs/codec/internal";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
-import { type Reservation } from "./pipeline-memory.ts";
+import { type StageMemory } from "./pipeline-memory.ts";
 import { resultTooLarge } from "./pipeline-run.ts";
 
 /** A path that leads through objects only. Setting it replaces whatever else is in its way, as MongoDB's stages do. */
@@ -111,11 +111,11 @@ export class MemberReplacer {
 /** Builds an encoded array of documents, which will become a field of a result document. */
 export class EncodedList {
   readonly #writer = new ByteWriter({ initialBytes: 256 });
-  readonly #memory: Reservation;
+  readonly #memory: StageMemory;
   readonly #at: string;
   #count = 0;
 
-  constructor(memory: Reservation, at: string) {
+  constructor(memory: StageMemory, at: string) {
     this.#memory = memory;
     this.#at = at;
     this.#writer.bytes(encodeDocument([]));

@@ -34,7 +34,7 @@ import {
   resume,
 } from "./accumulators.ts";
 import { ColumnGrouping, type GroupsInMemory } from "./column-groups.ts";
-import { type Reservation } from "./pipeline-memory.ts";
+import { type StageMemory } from "./pipeline-memory.ts";
 import { keyBytes, keyOf } from "../../language/map-key.ts";
 import {
   type Stage,
@@ -273,7 +273,7 @@ class GroupTable implements GroupsInMemory {
   isFull = false;
   readonly #fields: Grouping;
   readonly #call: StageCall;
-  readonly #memory: Reservation;
+  readonly #memory: StageMemory;
   readonly #groups = new Map<string | number, Group>();
   #sorter: ExternalSorter | undefined;
   /** The memory of a group that `groupOf` has just made. The next call of `grow` reserves it. */

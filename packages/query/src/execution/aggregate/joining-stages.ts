@@ -17,7 +17,7 @@ import { readExpression } from "../../language/expression/expression-compiler.ts
 import { isUnsteady } from "../../plans/expression-bounds.ts";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
 import { EncodedList, EncodedPath } from "./encoded-parts.ts";
-import { type Reservation } from "./pipeline-memory.ts";
+import { type StageMemory } from "./pipeline-memory.ts";
 import { PipelineQuery, joinFilter, joinPathOf } from "./pipeline-query.ts";
 import { RANKED_STAGES } from "./ranked-stages.ts";
 import { FUSION_STAGES } from "./score-stages.ts";
@@ -68,7 +68,7 @@ type Members = ReadonlyMap<string, DocumentValue>;
 function joining(
   call: StageCall,
   as: Value,
-  find: (document: StoredDocument, memory: Reservation) => Stream,
+  find: (document: StoredDocument, memory: StageMemory) => Stream,
 ): Stage {
   const { run, at } = call;
   const field = new EncodedPath(call.outputPath(as, "as"));

@@ -1,7 +1,6 @@
-import { KvsError } from "@kvs/env";
+import { KvsError, type MemoryBudget, type Reservation } from "@kvs/env";
 import { type MemoryQuota } from "@kvs/protocol";
-import { type QueryMemory } from "../../language/query-memory.ts";
-import { type SortSpace } from "../../language/sort/external-sorter.ts";
+import { type SortSpace, chargeQuery } from "../../language/sort/external-sorter.ts";
 
 /**
  * A pipeline may hold this much even when the shared budget is used up. It is enough for the batches between a few
@@ -23,14 +22,15 @@ const SHARE_OF_ALL = 0.75;
  * fails, the stage spills to disk or does without. When `add` fails, the pipeline ends with `MEMORY_LIMIT`.
  */
 export class PipelineMemory {
-  readonly #budget: QueryMemory;
+  readonly #budget: MemoryBudget;
   readonly #quota: MemoryQuota | undefined;
   readonly #maxBytes: number;
   readonly #isShared: boolean;
-  #heldBytes = 0;
-  #isClosed = false;
+  readonly #held: Reservation;
 
-  constructor({ memory, decoding, quota }: SortSpace) {
+  constructor(space: SortSpace) {
+    const { memory, decoding, quota } = space;
+    this.#held = chargeQuery(space, 0);
     this.#quota = quota;
     this.#budget = memory;
     this.#maxBytes = decoding?.maxBytes ?? UNLIMITED_BYTES;
@@ -38,13 +38,13 @@ export class PipelineMemory {
   }
 
   /** @param at The place of the stage, for messages. */
-  reserve(at: string): Reservation {
+  reserve(at: string): StageMemory {
     let bytes = 0;
     const tryAdd = (more: number, isNeeded: boolean): boolean => {
       if (more > 0 && !this.#hasRoom(more, isNeeded)) return false;
       if (more > 0 && isNeeded) this.#quota?.require(more);
       bytes += more;
-      this.#change(more);
+      this.#held.add(more);
       return true;
     };
     return {
@@ -56,15 +56,14 @@ export class PipelineMemory {
     };
   }
 
-  /** Gives everything back. Reservations have no effect afterwards. */
+  /** Gives everything back. The stages' calls have no effect afterwards. */
   close(): void {
-    this.#change(-this.#heldBytes);
-    this.#isClosed = true;
+    this.#held.release();
   }
 
   #hasRoom(bytes: number, isNeeded: boolean): boolean {
     const { usedBytes, limitBytes } = this.#budget;
-    const held = this.#heldBytes + bytes;
+    const held = this.#held.bytes + bytes;
     if (!isNeeded && this.#quota?.hasSpare(bytes) === false) return false;
     if (held <= (isNeeded ? FLOOR_BYTES : FLOOR_BYTES / 2)) return true;
     if (isNeeded)
@@ -75,16 +74,9 @@ export class PipelineMemory {
     );
   }
 
-  #change(bytes: number): void {
-    if (this.#isClosed) return;
-    this.#heldBytes += bytes;
-    if (bytes > 0) this.#budget.charge(bytes);
-    else if (bytes < 0) this.#budget.give(-bytes);
-  }
-
   #noRoom(at: string, bytes: number): KvsError {
     const limitBytes = this.#maxBytes;
-    const isOwn = this.#heldBytes + bytes > limitBytes;
+    const isOwn = this.#held.bytes + bytes > limitBytes;
     const problem = isOwn
       ? `the pipeline exceeds its memory limit of ${limitBytes} bytes; collect fewer or smaller values`
       : "other requests are using the memory that the pipeline needs; try again later";
@@ -94,13 +86,13 @@ export class PipelineMemory {
 }
 
 /** The memory of one stage. Amounts are integers; a negative one gives memory back. */
-export interface Reservation {
+export interface StageMemory {
   /**
    * Reserves memory that the stage can do without, for example by spilling to disk. Returns false if there is no room.
    */
   tryAdd(bytes: number): boolean;
   /** @throws {KvsError} `MEMORY_LIMIT`. */
   add(bytes: number): void;
-  /** Releases all memory of this reservation. The reservation may be used again afterwards. */
+  /** Releases all memory of the stage. The stage may reserve more afterwards. */
   release(): void;
 }

@@ -32,7 +32,7 @@ import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type DocumentSource, NO_ID_INDEX } from "../../plans/collection-view.ts";
 import { idOf } from "../../rows/document-id.ts";
 import { notById } from "../collection-resolver.ts";
-import type { Reservation } from "./pipeline-memory.ts";
+import type { StageMemory } from "./pipeline-memory.ts";
 import { keyBytes, keyOf } from "../../language/map-key.ts";
 import {
   type GivenStage,
@@ -308,7 +308,7 @@ async function collect(
   call: StageCall,
   inputs: readonly Input[],
   fusion: Fusion,
-  memory: Reservation,
+  memory: StageMemory,
 ): Promise<Iterable<Candidate>> {
   const candidates = new Map<string | number, Candidate>();
   for (const [input, { within, found }] of inputs.entries()) {

@@ -1,5 +1,5 @@
 /** Computes a function for each window of a partition, in a time that does not grow with the width of the windows. */
-import { type Reservation } from "./pipeline-memory.ts";
+import { type StageMemory } from "./pipeline-memory.ts";
 import { type StageCall } from "./stage.ts";
 import { type Bounds, type Partition } from "./window-function.ts";
 
@@ -63,7 +63,7 @@ export function folding<T>(
 
 class WindowParts<T> {
   readonly #start: () => Fold<T>;
-  readonly #memory: Reservation;
+  readonly #memory: StageMemory;
   readonly #wait: () => Promise<void> | undefined;
   /** The fold at index `n` covers the last `(n + 1) * STRIDE` rows before `#middle`. */
   #suffixes: Fold<T>[] = [];
@@ -73,7 +73,7 @@ class WindowParts<T> {
   #back: Fold<T> | undefined;
   #end = -1;
 
-  constructor(start: () => Fold<T>, memory: Reservation, wait: () => Promise<void> | undefined) {
+  constructor(start: () => Fold<T>, memory: StageMemory, wait: () => Promise<void> | undefined) {
     this.#start = start;
     this.#memory = memory;
     this.#wait = wait;

@@ -13,7 +13,7 @@ import { type SortKey } from "../../language/sort/sort-key.ts";
 import { type SortSpec } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { firstIndex } from "./accumulators.ts";
-import { type Reservation } from "./pipeline-memory.ts";
+import { type StageMemory } from "./pipeline-memory.ts";
 import { type StageCall } from "./stage.ts";
 
 /** A document of a partition. */
@@ -39,7 +39,7 @@ export interface WindowFunction {
 export interface Partition {
   readonly rows: readonly Row[];
   /** The function may reserve memory here. The stage releases it when the partition ends. */
-  readonly memory: Reservation;
+  readonly memory: StageMemory;
   inputAt(position: number): Value;
 }
 

@@ -19,7 +19,7 @@ import { type SortKey, compareSortKeys, sortKeyOf } from "../../language/sort/so
 import { type SortSpec } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type Accumulator, compileAccumulation, resume } from "./accumulators.ts";
-import { type Reservation } from "./pipeline-memory.ts";
+import { type StageMemory } from "./pipeline-memory.ts";
 import { SERIES_FUNCTIONS } from "./series-functions.ts";
 import { type Fold, folding } from "./sliding-fold.ts";
 import {
@@ -100,7 +100,7 @@ function withFieldsOf(
   { run, at, within }: StageCall,
   output: readonly [string, DocumentValue][],
   functions: readonly WindowFunction[],
-): (rows: readonly Row[], memory: Reservation) => Stream {
+): (rows: readonly Row[], memory: StageMemory) => Stream {
   const names = output.map((_, field) => `field${field}`);
   const $set = documentOf(output.map(([path], field) => [path, `$$${names[field]}`]));
   const set = compileReshape({ $set }, at, { variables: names });

@@ -17,7 +17,7 @@
  *    the queue, those whose distance is only a bound are taken first.
  */
 import { compareBytes } from "@kvs/codec";
-import { ManyFields } from "@kvs/env";
+import { ManyFields, type Reservation } from "@kvs/env";
 import { type CellRange, type Grid, type NearCell, NearCells } from "@kvs/geo/internal";
 import type { Entry, KeyInterval } from "@kvs/txn";
 import { type DocumentMeta, withMeta } from "../../language/document-meta.ts";
@@ -29,7 +29,7 @@ import { type IndexPlan, rangeAt } from "../../plans/index-plan.ts";
 import { ALL } from "../../plans/intervals.ts";
 import type { PlanReaderDependencies, Step } from "../../plans/plan-reader.ts";
 import { behindKey, entriesOf, fieldsEnd, isWithin } from "../../plans/range-reader.ts";
-import { SeenIds, giveBack } from "../../plans/seen-ids.ts";
+import { SeenIds, growUntilLost } from "../../plans/seen-ids.ts";
 import { FIELDS_BYTES_MAX, idKeyOfEntry, rowKeyOfEntry } from "../index-rows.ts";
 import { MinHeap } from "../min-heap.ts";
 import { CELL_KEY_BYTES_MAX, cellIn, pointIn, rowsOfCells } from "./cell-keys.ts";
@@ -87,7 +87,7 @@ export class NearReader extends ManyFields implements DocumentReader {
   readonly #items: (Item | undefined)[] = [];
   readonly #freeNumbers: number[] = [];
   /** Apart from this object, so that it can be given back when a cursor is lost. */
-  readonly #charged = { bytes: 0 };
+  #charged: Reservation | undefined;
   /** Present if a document may have several entries. */
   readonly #seen: SeenIds | undefined;
   readonly #isMultikey: boolean;
@@ -147,7 +147,7 @@ export class NearReader extends ManyFields implements DocumentReader {
 
   close(): undefined {
     this.#seen?.close();
-    giveBack(this.#deps.sortSpace, this.#charged);
+    this.#charged?.release();
   }
 
   /** Steps double, and end at the limit. If the rest of the filter has dropped some documents, they go on doubling. */
@@ -317,11 +317,8 @@ export class NearReader extends ManyFields implements DocumentReader {
     if (count === 0 || count % CHARGED_ITEMS !== 0) return count;
     if (count > QUEUE_ITEMS_MAX)
       throw tooLarge(`sort more than ${QUEUE_ITEMS_MAX} locations at once`);
-    const [space, charged] = [this.#deps.sortSpace, this.#charged];
-    if (charged.bytes === 0) space.whenLost?.(this, () => giveBack(space, charged));
-    space.quota?.require(CHARGED_ITEMS * ITEM_BYTES);
-    space.memory.charge(CHARGED_ITEMS * ITEM_BYTES);
-    charged.bytes += CHARGED_ITEMS * ITEM_BYTES;
+    const bytes = CHARGED_ITEMS * ITEM_BYTES;
+    this.#charged = growUntilLost(this, this.#deps.sortSpace, this.#charged, bytes);
     return count;
   }
 }

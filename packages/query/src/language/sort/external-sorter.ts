@@ -6,12 +6,18 @@ import {
   chunksOf,
   isDate,
 } from "@kvs/codec/internal";
-import { type Environment, type KvsError, ManyFields, type TurnBudget } from "@kvs/env";
+import {
+  type Environment,
+  type KvsError,
+  ManyFields,
+  type MemoryBudget,
+  type Reservation,
+  type TurnBudget,
+} from "@kvs/env";
 import { type MemoryLimits, type OwnedQuota } from "@kvs/protocol/internal";
 import { type TemporaryFile } from "@kvs/txn";
 import { DecodingMemory } from "../decoding-memory.ts";
 import { queryError } from "../query-error.ts";
-import { CountedMemory, type QueryMemory } from "../query-memory.ts";
 import { RUN_ITEMS, sortInTurns } from "./sort-in-turns.ts";
 import { type SortKey, compareSortKeys, compareSortValues } from "./sort-key.ts";
 import { type SortSpec } from "./sort-spec.ts";
@@ -29,8 +35,8 @@ import { type FilterMemory } from "../filter-memory.ts";
 
 /** What sorts may use. */
 export interface SortSpace {
-  /** What all requests of the process share. */
-  readonly memory: QueryMemory;
+  /** What all requests of the process share. A query reserves it with `chargeQuery`. */
+  readonly memory: MemoryBudget;
   /** Bounds decoded values; absent where the process has no limit of memory. */
   readonly decoding?: DecodingMemory | undefined;
   /** Bounds compiled filters; absent where the process has no limit of memory. */
@@ -43,12 +49,12 @@ export interface SortSpace {
   readonly whenLost?: Environment["whenLost"];
   /** The limit of this query, if its caller has one. */
   readonly queryBytes?: number | undefined;
-  /** What the query shares with others of its caller. `memory` and `decoding` count in it. */
+  /** What the query shares with others of its caller. */
   readonly quota?: OwnedQuota | undefined;
 }
 
 /** The memory of all requests; `undefined` where the process has no limit of memory. */
-export function requestMemoryOf({ memory, decoding }: SortSpace): QueryMemory | undefined {
+export function requestMemoryOf({ memory, decoding }: SortSpace): MemoryBudget | undefined {
   return decoding === undefined ? undefined : memory;
 }
 
@@ -60,8 +66,12 @@ export function limitedSpace(space: SortSpace, limits: MemoryLimits): SortSpace 
     queryBytes ?? Infinity,
     quota,
   );
-  const memory = quota === undefined ? space.memory : new CountedMemory(space.memory, quota);
-  return { ...space, memory, decoding, queryBytes, quota };
+  return { ...space, decoding, queryBytes, quota };
+}
+
+/** Reserves `bytes` unconditionally, in the memory of the process and in the query's quota. */
+export function chargeQuery({ memory, quota }: SortSpace, bytes: number): Reservation {
+  return memory.charge(bytes, undefined, quota);
 }
 
 /** What one sort may put on the disk: who has more than that wants an order that is kept. */
@@ -132,7 +142,7 @@ export class ExternalSorter extends ManyFields {
   #keyBytes = 0;
   #runKeyBytes: number[] = [];
   /** Taken of the budget. */
-  #takenBytes: number;
+  readonly #taken: Reservation;
   #fileBytes = 0;
 
   /** @throws {KvsError} `MEMORY_LIMIT` if the quota has no room for another sort. */
@@ -147,8 +157,7 @@ export class ExternalSorter extends ManyFields {
     this.#first = this.#newFirst();
     this.#stepBytes = space.quota === undefined ? STEP_BYTES : QUOTA_STEP_BYTES;
     space.quota?.require(this.#stepBytes);
-    space.memory.charge(this.#stepBytes);
-    this.#takenBytes = this.#stepBytes;
+    this.#taken = chargeQuery(space, this.#stepBytes);
   }
 
   /** Whether it holds as many documents as are asked for, so that `isTooLate` may be true. */
@@ -242,8 +251,7 @@ export class ExternalSorter extends ManyFields {
     this.#all = [];
     this.#first = undefined;
     this.#uncopied.length = 0;
-    this.#options.space.memory.give(this.#takenBytes);
-    this.#takenBytes = 0;
+    this.#taken.release();
     this.#chargeFile(0);
     const runs = this.#runs;
     this.#runs = undefined;
@@ -280,15 +288,13 @@ export class ExternalSorter extends ManyFields {
   }
 
   #reserveMemory(): boolean {
-    const neededBytes = this.#heldBytes - this.#takenBytes;
+    const neededBytes = this.#heldBytes - this.#taken.bytes;
     if (neededBytes <= 0) return true;
-    if (this.#takenBytes + neededBytes > this.#shareBytes) return false;
+    if (this.#taken.bytes + neededBytes > this.#shareBytes) return false;
     const bytes = Math.ceil(neededBytes / this.#stepBytes) * this.#stepBytes;
     const { memory } = this.#options.space;
     if (memory.usedBytes + bytes > memory.limitBytes * SHARE_OF_ALL) return false;
-    if (!memory.tryTake(bytes)) return false;
-    this.#takenBytes += bytes;
-    return true;
+    return this.#taken.tryAdd(bytes);
   }
 
   /** Writes what is in memory as one run. */
@@ -303,8 +309,7 @@ export class ExternalSorter extends ManyFields {
     this.#requireDisk(this.#runs.sizeBytes);
     if (entries.length === this.#countMax) this.#cutoff = entries.at(-1);
     this.#heldBytes = 0;
-    space.memory.give(this.#takenBytes - this.#stepBytes);
-    this.#takenBytes = this.#stepBytes;
+    this.#taken.resize(this.#stepBytes);
   }
 
   /** @throws {KvsError} `QUERY_SORT_TOO_LARGE` unless the file may have this length. */

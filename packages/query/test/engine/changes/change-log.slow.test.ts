@@ -243,7 +243,8 @@ test("while a long commit is logged, its pieces count as request memory, and rea
     await database.setChangeRetention({ mode: "on" });
     const charge = vi.spyOn(memory, "charge");
     // Three copies of a piece, which has about 2 MiB.
-    const isOfPiece = ([bytes]: [number, unknown?]): boolean => Math.round(bytes / (1 << 20)) === 6;
+    const isOfPiece = ([bytes]: [number, ...unknown[]]): boolean =>
+      Math.round(bytes / (1 << 20)) === 6;
     const state = { isDeleted: false };
 
     const deleting = things.deleteMany({}).then(() => (state.isDeleted = true));
