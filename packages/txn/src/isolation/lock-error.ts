@@ -1,4 +1,4 @@
-import { KvsError, type MemoryBudget } from "@kvs/env";
+import { KvsError, type Semaphore } from "@kvs/env/internal";
 
 /**
  * The error codes of lock waits.
@@ -54,7 +54,7 @@ export function lockTimeoutError(wait: {
 /** @param owner The one whose share of the waits the transaction uses. */
 export function tooManyWaits(
   transaction: string,
-  waits: MemoryBudget,
+  waits: Semaphore,
   owner: string | undefined,
 ): KvsError<LockErrorCode> {
   const { isShare, limit } = waits.reachedLimit(owner);

@@ -2,7 +2,7 @@ import {
   type Clock,
   FreshMap,
   type KvsError,
-  MemoryBudget,
+  Semaphore,
   TurnBudget,
   assert,
   endWith,
@@ -13,9 +13,6 @@ import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 import { type CallSite, type LockParty, type LockWait } from "./lock-wait.ts";
 import { Lock, type Wait, WaitSearch } from "./wait-graph.ts";
 import type { LockKeySet } from "../store/commit-log.ts";
-
-/** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
-const LOCK_WAITS_MAX = 100_000;
 
 /** A waiter that holds or awaits more keys than this is looked for in the graph without a glance at them. */
 const GLANCE_KEYS_MAX = 64;
@@ -143,15 +140,14 @@ export class LockTable {
   /** Owners from which no wait leads to `start`. Dropped when another owner begins to wait, or a wait ends. */
   #searched: WaitSearch | undefined;
   readonly #guards = new LockGuards();
-  /** Each wait takes 1 of it. */
-  readonly #places: MemoryBudget;
+  readonly #waitSlots: Semaphore;
   /** The waits whose requests are not `isAtOnce`. */
   readonly #stepwiseWaits = new FreshMap<Wait, true>();
   #deadlockCount = 0;
 
   constructor(options: LockTableOptions) {
     this.#options = options;
-    this.#places = new MemoryBudget(options.waitsMax ?? LOCK_WAITS_MAX);
+    this.#waitSlots = new Semaphore("lockWaits", options.waitsMax);
     this.#describeKey = options.describeKey ?? ((key) => JSON.stringify(key));
   }
 
@@ -163,7 +159,7 @@ export class LockTable {
   }
 
   get waitCount(): number {
-    return this.#places.usedBytes;
+    return this.#waitSlots.usedCount;
   }
 
   /** Deadlocks found since the table was made. */
@@ -491,9 +487,12 @@ export class LockTable {
     const { owner } = request;
     const site = lock.queue.length < SITES_PER_KEY_MAX ? request.site : undefined;
     const kill = owner.requester?.kill;
-    if (kill?.aborted === true || !this.#places.tryTake(1, owner.shareOwner)) {
+    const slot = kill?.aborted === true ? undefined : this.#waitSlots.tryTake(owner.shareOwner);
+    if (slot === undefined) {
       if (lock.isGuarded && lock.queue.length === 0) this.#dropGuarded(lock);
-      return Promise.reject(kill?.reason ?? tooManyWaits(owner.id, this.#places, owner.shareOwner));
+      return Promise.reject(
+        kill?.reason ?? tooManyWaits(owner.id, this.#waitSlots, owner.shareOwner),
+      );
     }
     const span = owner.span?.child("kvs.lock_wait", { "kvs.lock.holder": lock.holder.id });
     const waiting = new Promise<void>((resolve, reject) => {
@@ -502,6 +501,7 @@ export class LockTable {
       const wait: Wait = {
         owner,
         lock,
+        slot,
         site: site?.(),
         resolve,
         reject,
@@ -714,7 +714,7 @@ export class LockTable {
     this.#stepwiseWaits.delete(wait);
     this.#searched = undefined;
     if (waits.size === 0) this.#waits.delete(wait.owner);
-    this.#places.give(1, wait.owner.shareOwner);
+    wait.slot.release();
     if (wait.lock.isGuarded && queue.length === 0) this.#dropGuarded(wait.lock);
   }
 

@@ -1,5 +1,5 @@
 /** Who waits for whom in a `LockTable`. A wait is for the one who holds the lock, and for all who stand before it in the queue. */
-import { type KvsError, type Timer, assert } from "@kvs/env/internal";
+import { type KvsError, type Slot, type Timer, assert } from "@kvs/env/internal";
 import type { LockOwner } from "./lock-table.ts";
 import { type CallSite } from "./lock-wait.ts";
 
@@ -7,6 +7,7 @@ import { type CallSite } from "./lock-wait.ts";
 export interface Wait {
   readonly owner: LockOwner;
   readonly lock: Lock;
+  readonly slot: Slot;
   readonly site: CallSite;
   readonly resolve: () => void;
   readonly reject: (error: KvsError) => void;

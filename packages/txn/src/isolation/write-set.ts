@@ -1,5 +1,12 @@
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
-import { type Clock, MemoryBudget, type Soon, type TurnBudget, assert } from "@kvs/env/internal";
+import {
+  type Clock,
+  MemoryBudget,
+  type Reservation,
+  type Soon,
+  type TurnBudget,
+  assert,
+} from "@kvs/env/internal";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../base/batch-format.ts";
 import { type PastWrite, type LockKeySet, type WrittenKeys } from "../store/commit-log.ts";
 import {
@@ -324,20 +331,18 @@ export class WriteMemory {
   ): Promise<T> {
     // Without a wait, the commit takes its queue position within this call.
     const taking = this.take(owner, writeBytes);
-    const give = taking instanceof Promise ? await taking : taking;
+    const copies = taking instanceof Promise ? await taking : taking;
     try {
       return await body();
     } finally {
-      give();
+      copies.release();
     }
   }
 
-  /** Takes the memory as `commit` does. @returns What gives it back. */
-  take(owner: { readonly isAwaited: boolean }, writeBytes: number): Soon<() => void> {
+  /** Takes the memory as `commit` does. */
+  take(owner: { readonly isAwaited: boolean }, writeBytes: number): Soon<Reservation> {
     const bytes = Math.min(COPIES * writeBytes, this.#memory.limitBytes);
-    const give = (): void => this.#memory.give(bytes);
-    if (this.#memory.tryTake(bytes)) return give;
     const wait = { clock: this.#clock, lookMs: LOOK_MS, isVain: () => owner.isAwaited };
-    return this.#memory.takeUnlessVain(bytes, wait).then(() => give);
+    return this.#memory.tryTake(bytes) ?? this.#memory.takeUnlessVain(bytes, wait);
   }
 }

@@ -1,5 +1,5 @@
 import { copyBytes, copyWords, wordsOf } from "@kvs/codec/internal";
-import { type Environment } from "@kvs/env";
+import { type Environment, type Reservation } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 
 /** The memory that a window may take without borrowing: some hundred thousand ops. */
@@ -31,7 +31,7 @@ export class RedoWindow {
   #words: DataView = wordsOf(this.bytes);
   #source: Uint8Array = this.bytes;
   #sourceWords: DataView = this.#words;
-  #requestBytes = 0;
+  #requestMemory: Reservation | undefined;
 
   constructor(environment: Environment, pager: Pager) {
     this.#environment = environment;
@@ -60,8 +60,7 @@ export class RedoWindow {
   release(): void {
     this.#allocate(0);
     this.#pager.lendFrames(0);
-    this.#environment.memory?.give(this.#requestBytes);
-    this.#requestBytes = 0;
+    this.#requestMemory?.release();
   }
 
   /** Returns the length that the window may have. */
@@ -75,8 +74,8 @@ export class RedoWindow {
     const cacheBytes = PAGE_BYTES * this.#pager.lendFrames(Math.floor(wantedBytes / PAGE_BYTES));
     const freeBytes = memory === undefined ? 0 : memory.limitBytes - memory.usedBytes;
     const requestBytes = Math.min(wantedBytes - cacheBytes, Math.floor(freeBytes * REQUESTS_SHARE));
-    if (requestBytes > 0 && memory!.tryTake(requestBytes)) this.#requestBytes = requestBytes;
-    return ownBytes + cacheBytes + this.#requestBytes;
+    if (requestBytes > 0) this.#requestMemory = memory!.tryTake(requestBytes);
+    return ownBytes + cacheBytes + (this.#requestMemory?.bytes ?? 0);
   }
 
   /** Detaching the old buffer frees it now. The garbage collector might do so only after the cache has filled. */

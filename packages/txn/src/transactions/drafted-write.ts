@@ -12,7 +12,7 @@
  * For example, a list inserts a unique name whose holder is being deleted. The first draft finds the name taken. The write
  * then waits for the lock of that index entry, and sees that it has changed. The second draft finds the name free.
  */
-import { type Soon, andThen, isKvsError } from "@kvs/env/internal";
+import { type Reservation, type Soon, andThen, isKvsError } from "@kvs/env/internal";
 import type { Mutation } from "../base/batch-format.ts";
 import {
   type DependentWrite,
@@ -56,8 +56,8 @@ export class DraftedWrite {
   readonly #body: (draft: Transaction) => Promise<void>;
   #draft: Transaction | undefined;
   #draftCount = 0;
-  /** Returns the memory for the copies that a commit makes of long writes. */
-  #giveMemory: (() => void) | undefined;
+  /** The memory for the copies that a commit makes of long writes. */
+  #commitMemory: Reservation | undefined;
 
   /**
    * Creates a write that is evaluated by running `body` in a temporary transaction, which only
@@ -125,8 +125,8 @@ export class DraftedWrite {
    */
   end(isCommitted: boolean): void {
     this.#draft?.endCommit(isCommitted);
-    this.#giveMemory?.();
-    this.#draft = this.#giveMemory = undefined;
+    this.#commitMemory?.release();
+    this.#draft = this.#commitMemory = undefined;
   }
 
   async #writeOf(
@@ -170,7 +170,7 @@ export class DraftedWrite {
     // Later writes wait behind this one, and may hold the memory that it asks for.
     const owner = { isAwaited: true };
     if (holdsMemory)
-      this.#giveMemory = await this.#deps.context.writeMemory!.take(owner, writes.sizeBytes);
+      this.#commitMemory = await this.#deps.context.writeMemory!.take(owner, writes.sizeBytes);
     const mutations: Mutation[] = [];
     await this.#forEach(writes.mutations(), (mutation) => mutations.push(mutation));
     return mutations;

@@ -2,8 +2,11 @@ import { type ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec/
 import {
   type Clock,
   type KvsError,
-  MemoryBudget,
+  type MemoryBudget,
   Mutex,
+  type Reservation,
+  Semaphore,
+  type Slot,
   assert,
   isKvsError,
 } from "@kvs/env/internal";
@@ -28,9 +31,6 @@ import type { TransactionSource } from "./transaction-context.ts";
 import { transactionError } from "../isolation/transaction-error.ts";
 import { FREE_BYTES } from "../isolation/write-set.ts";
 import type { Preparation, Pinned } from "../commit/committing-transaction.ts";
-
-/** Prepared transactions at most: their locks and writes are held in memory. */
-const PREPARED_MAX = 10_000;
 
 /** A prepared transaction that is waiting for its coordinator to commit it or roll it back. */
 export interface InDoubt {
@@ -65,8 +65,10 @@ interface Held extends Pinned {
   readonly owner: LockOwner;
   /** When it was prepared, in the order of all that the store did: clocks may show one time twice. */
   readonly preparedAt: Timestamp;
-  /** Whose shares it uses. The store does not keep that, so one that was taken up after a restart has none. */
-  readonly shareOwner: string | undefined;
+  /** The store does not keep the owner, so after a restart the slot has none. */
+  readonly slot: Slot;
+  /** The memory of its writes, if they count by rule 5. */
+  readonly memory?: Reservation | undefined;
   /** What was decided, though nobody could tell yet whether that is durable. */
   decision?: "committed" | "rolled-back";
 }
@@ -98,13 +100,13 @@ export class PreparedTransactions {
   readonly #memory: DecisionMemory;
   /** Those that are on their way to `#held`. */
   readonly #preparing = new Set<Preparation>();
-  /** Each of `#held` and `#preparing` takes 1 of it. */
-  readonly #places: MemoryBudget;
+  /** Each of `#held` and `#preparing` holds a slot. */
+  readonly #slots: Semaphore;
 
   constructor(deps: PreparedTransactionsDependencies) {
     this.#deps = deps;
     this.#memory = new DecisionMemory(deps.source, deps.tree);
-    this.#places = new MemoryBudget(deps.countMax ?? PREPARED_MAX);
+    this.#slots = new Semaphore("preparedTransactions", deps.countMax);
   }
 
   /**
@@ -123,8 +125,7 @@ export class PreparedTransactions {
         const held = this.#lockAll(globalId, isLocking ? lockKeysOfBatch(row.batch) : []);
         if (isLocking) this.#deps.locks.guard(held.owner, guardedBy(row.reads));
         const preparedAt = batch.version(index);
-        this.#held.set(globalId, { ...held, row, preparedAt, shareOwner: undefined });
-        this.#places.charge(1);
+        this.#held.set(globalId, { ...held, row, preparedAt, slot: this.#slots.charge() });
       }
     }
   }
@@ -203,7 +204,8 @@ export class PreparedTransactions {
       this.#checkId(globalId);
       if ((await this.#memory.find(globalId)) !== undefined) throw existsError(globalId);
       const { shareOwner } = transaction;
-      if (!this.#places.tryTake(1, shareOwner)) throw tooManyError(this.#places, shareOwner);
+      const slot = this.#slots.tryTake(shareOwner);
+      if (slot === undefined) throw tooManyError(this.#slots, shareOwner);
       const { tree } = this.#deps;
       const preparation = { tree, key: encodeUtf8(globalId), coordinator, pinned: undefined };
       this.#preparing.add(preparation);
@@ -211,7 +213,7 @@ export class PreparedTransactions {
         await this.#prepare(transaction, globalId, preparation);
       } finally {
         this.#preparing.delete(preparation);
-        this.#places.give(1, shareOwner);
+        slot.release();
       }
     });
   }
@@ -226,15 +228,14 @@ export class PreparedTransactions {
     const takeOver = (preparedAt: Timestamp): void => {
       const owner = this.#ownerOf(globalId);
       locks.transfer(transaction, owner);
-      const held = {
-        ...preparation.pinned!,
-        owner,
-        preparedAt,
-        shareOwner: transaction.shareOwner,
-      };
-      this.#held.set(globalId, held);
-      this.#places.charge(1, held.shareOwner);
-      this.#deps.writeMemory?.charge(countedBytesOf(held), held.shareOwner);
+      const { shareOwner } = transaction;
+      const pinned = preparation.pinned!;
+      const bytes = pinned.row.batch.length;
+      // Short writes are free, as those of an open transaction are.
+      const isCounted = shareOwner !== undefined && bytes > FREE_BYTES;
+      const memory = isCounted ? this.#deps.writeMemory?.charge(bytes, shareOwner) : undefined;
+      const slot = this.#slots.charge(shareOwner);
+      this.#held.set(globalId, { ...pinned, owner, preparedAt, slot, memory });
       transaction.handOver(globalId);
     };
     const committing = transaction.beginCommit();
@@ -388,9 +389,9 @@ export class PreparedTransactions {
   }
 
   #letGo(globalId: string, held: Held): void {
-    const { owner, keys, shareOwner } = held;
-    this.#places.give(1, shareOwner);
-    this.#deps.writeMemory?.give(countedBytesOf(held), shareOwner);
+    const { owner, keys, slot, memory } = held;
+    slot.release();
+    memory?.release();
     this.#deps.window.unpin(keys.lockKeys, keys.lockKeySet);
     this.#held.delete(globalId);
     this.#deps.locks.releaseAll(owner);
@@ -433,13 +434,8 @@ function existsError(globalId: string): KvsError {
   return transactionError("TXN_PREPARED_EXISTS", message, { globalId });
 }
 
-/** Rule 5. Short writes are free, as those of an open transaction are. */
-function countedBytesOf({ row, shareOwner }: Held): number {
-  return shareOwner === undefined || row.batch.length <= FREE_BYTES ? 0 : row.batch.length;
-}
-
-function tooManyError(places: MemoryBudget, owner: string | undefined): KvsError {
-  const { isShare, limit: count } = places.reachedLimit(owner);
+function tooManyError(slots: Semaphore, owner: string | undefined): KvsError {
+  const { isShare, limit: count } = slots.reachedLimit(owner);
   const problem = isShare
     ? `${owner} has reached its limit of ${count} prepared transactions`
     : `too many transactions are prepared (the limit is ${count})`;

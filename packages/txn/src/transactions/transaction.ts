@@ -1,4 +1,12 @@
-import { type KvsError, ManyFields, type Span, isKvsError, requireBytes } from "@kvs/env/internal";
+import {
+  type KvsError,
+  ManyFields,
+  type Reservation,
+  type Slot,
+  type Span,
+  isKvsError,
+  requireBytes,
+} from "@kvs/env/internal";
 import { MAIN_TREE, checkSizes } from "../base/batch-format.ts";
 import { type WriteNumber } from "../store/commit-log.ts";
 import { type LockOwner } from "../isolation/lock-table.ts";
@@ -121,6 +129,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * attempts conflicted. Only `Retries` changes it.
    */
   attempts: Attempts | undefined;
+  /** Internal to KVS. Its slot among the open transactions. */
+  readonly slot: Slot;
   /** Whether the caller has rolled the transaction back. */
   isAbandoned = false;
   /**
@@ -137,16 +147,18 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   #endedBy: KvsError | undefined;
   #lastUseMs: number;
   /** Memory that was taken for its writes. */
-  #heldBytes = 0;
+  #held: Reservation | undefined;
   /** Once it was joined: the calls of `commit` that are missing, and the answer to all of them. */
   #joint: (PromiseWithResolvers<{ readonly version: Timestamp }> & { missing: number }) | undefined;
 
   constructor(
     context: TransactionContext,
     options: ResolvedTransactionOptions,
+    slot: Slot,
     attempts?: Attempts,
   ) {
     super();
+    this.slot = slot;
     this.#context = context;
     this.number = context.nextAge();
     this.age = attempts?.age ?? this.number;
@@ -615,7 +627,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       locksAtCommit: this.options.mode === "optimistic" || unchecked !== undefined,
       isLong: writes.sizeBytes > LONG_WRITES_BYTES || writes.lockKeySet !== undefined,
       isUnordered: this.#isUnordered,
-      holdsMemory: this.#heldBytes > 0,
+      holdsMemory: (this.#held?.bytes ?? 0) > 0,
     };
   }
 
@@ -737,22 +749,19 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Some more than it needs, so that small writes mostly find it. @throws {KvsError} `TXN_TOO_LARGE`, `TXN_OVERLOADED`. */
   #holdMemory(bytes: number): void {
     const memory = this.#context.writeMemory?.held;
-    if (memory === undefined || bytes <= this.#heldBytes) return;
+    if (memory === undefined || bytes <= (this.#held?.bytes ?? 0)) return;
     const { shareOwner: owner } = this.options;
     const bytesMax = memory.limitOf(owner);
     if (bytes > bytesMax) throw tooLargeError(this.id, bytes, bytesMax);
     const wanted = Math.min(bytes + FREE_BYTES, bytesMax);
-    if (!memory.tryTake(wanted - this.#heldBytes, owner))
-      throw noMemoryError(this.id, memory, owner);
-    this.#heldBytes = wanted;
+    const held = (this.#held ??= memory.charge(0, owner));
+    if (!held.tryAdd(wanted - held.bytes)) throw noMemoryError(this.id, memory, owner);
   }
 
   #letGo(): void {
     this.#snapshot?.close();
     if (this.#shared !== undefined) for (const snapshot of this.#shared) snapshot.close();
-    if (this.#heldBytes > 0)
-      this.#context.writeMemory!.held.give(this.#heldBytes, this.options.shareOwner);
-    this.#heldBytes = 0;
+    this.#held?.release();
   }
 
   #lock(lockKey: string): Promise<void> | undefined {

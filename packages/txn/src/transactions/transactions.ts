@@ -4,7 +4,7 @@ import {
   FreshMap,
   type KvsError,
   ManyFields,
-  MemoryBudget,
+  Semaphore,
   type Span,
   type Timer,
   TurnBudget,
@@ -59,8 +59,6 @@ import { WriteOrder } from "../commit/write-order.ts";
 import { WriteWatch } from "../isolation/write-watch.ts";
 import { FREE_BYTES, WriteMemory } from "../isolation/write-set.ts";
 
-/** Open transactions at most. */
-const OPEN_MAX = 10_000;
 /** Memory that the writes of one transaction take at most: less than a batch has. */
 const WRITE_BYTES_MAX: number = 60 << 20;
 /** How often forgotten transactions are looked for. */
@@ -144,8 +142,7 @@ export class Transactions extends ManyFields {
   readonly #hotKeys: HotKeys;
   /** By number. */
   readonly #open = new FreshMap<number, Transaction>();
-  /** Each open transaction takes 1 of it. */
-  readonly #places: MemoryBudget;
+  readonly #slots: Semaphore;
   /** An open transaction keeps two slabs in memory at most, which no budget counts. */
   readonly #copies = new ByteSlabs(FREE_BYTES / 2);
   readonly #writeMemory: WriteMemory | undefined;
@@ -185,7 +182,7 @@ export class Transactions extends ManyFields {
     this.#retries = this.#makeRetries();
     this.#hotKeys = new HotKeys({ clock, locks: this.#locks, window: this.#window, isOn });
     this.#order = log.appliesBeforeSync ? new WriteOrder() : undefined;
-    this.#places = new MemoryBudget(options.openMax ?? OPEN_MAX);
+    this.#slots = new Semaphore("transactions", options.openMax);
     this.#writeMemory = memory && new WriteMemory(memory, clock);
     // Writes in order wait for earlier ones, which must not wait for their memory.
     this.#rewriteMemory =
@@ -261,16 +258,18 @@ export class Transactions extends ManyFields {
       return this.#join(options.joins);
     const resolved = resolveTransactionOptions(options);
     const { shareOwner: owner } = resolved;
-    if (!this.#places.tryTake(1, owner)) {
-      const problem =
-        owner === undefined || !this.#places.fits(1)
-          ? `too many transactions are open (the limit is ${this.#places.limitBytes})`
-          : `${owner} has reached its limit of ${this.#places.shareOf(owner)} open transactions`;
+    const slot = this.#slots.tryTake(owner);
+    if (slot === undefined) {
+      const { isShare, limit } = this.#slots.reachedLimit(owner);
+      const problem = isShare
+        ? `${owner} has reached its limit of ${limit} open transactions`
+        : `too many transactions are open (the limit is ${limit})`;
       const message = `${problem}; retry later`;
       throw transactionError("TXN_TOO_MANY", message, { open: this.#open.size });
     }
     this.#pipeline.lockBlindWrites();
-    const transaction = new Transaction(this.#context, resolved, this.#attemptsBefore(options));
+    const attempts = this.#attemptsBefore(options);
+    const transaction = new Transaction(this.#context, resolved, slot, attempts);
     this.#open.set(transaction.number, transaction);
     this.#scheduleSweep();
     return transaction;
@@ -730,7 +729,8 @@ export class Transactions extends ManyFields {
   #noteEnd(transaction: Transaction, isCommitted: boolean): void {
     if (isCommitted) this.#committed++;
     else this.#rolledBack++;
-    if (this.#open.delete(transaction.number)) this.#places.give(1, transaction.options.shareOwner);
+    this.#open.delete(transaction.number);
+    transaction.slot.release();
     this.#hotKeys.release(transaction);
     this.#retries.noteEnd(transaction, !isCommitted && !transaction.isAbandoned);
     this.#trimSometimes();

@@ -364,8 +364,8 @@ export const mutants = [
     id: "txn.blind-write-unseen",
     breaks: "a transaction is not validated against blind writes that were under way when it began",
     file: "packages/txn/src/transactions/transactions.ts",
-    find: "this.#pipeline.lockBlindWrites();\n    const transaction =",
-    replace: "const transaction =",
+    find: "this.#pipeline.lockBlindWrites();\n    const attempts =",
+    replace: "const attempts =",
     tests: {
       "packages/txn/test/commit/blind-writes.test.ts":
         "a transaction that begins while a blind write is under way conflicts with it",
