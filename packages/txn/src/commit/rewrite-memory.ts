@@ -1,17 +1,21 @@
-import { type Clock, MemoryBudget } from "@kvs/env";
+import { type Clock, MemoryBudget, type Reservation } from "@kvs/env";
 import { MAIN_TREE } from "../base/batch-format.ts";
-import { LONG_BYTES, type ReaderMemory, ValueMemory } from "../trees/value-memory.ts";
+import {
+  LONG_BYTES,
+  NOTHING_TO_RELEASE,
+  type ReaderMemory,
+  ValueMemory,
+} from "../trees/value-memory.ts";
 import { lockKeyOf } from "../isolation/lock-key.ts";
 import { type LockTable } from "../isolation/lock-table.ts";
 import { AutocommitWrite } from "./autocommit-write.ts";
-
-/** Of the memory of all requests. */
-const SHARE = 1 / 2;
 
 /** The long value that a write has memory for. */
 interface Held {
   readonly lockKey: string;
   readonly valueBytes: number;
+  readonly inPool: Reservation;
+  readonly inRequests: Reservation;
 }
 
 /**
@@ -34,7 +38,7 @@ export class RewriteMemory {
 
   constructor(memory: MemoryBudget, clock: Clock, locks: LockTable) {
     this.#locks = locks;
-    const share = new MemoryBudget(Math.ceil(memory.limitBytes * SHARE));
+    const share = new MemoryBudget("rewrites", memory);
     this.#share = new ValueMemory(share, clock, () => [...this.#held.keys()].some(isSubmitted));
     this.#all = new ValueMemory(memory, clock);
   }
@@ -49,17 +53,21 @@ export class RewriteMemory {
     if (held?.lockKey === lockKey) return TAKEN;
     if (held !== undefined && valueBytes <= 2 * held.valueBytes) return undefined;
     this.release(write);
+    const hold = (inPool: Reservation): (() => void) => {
+      // While a read waited, its write may have ended, or got memory by another read.
+      if (write.isDecided || this.#held.has(write)) this.#share.releaseLater(inPool);
+      else {
+        const inRequests = this.#all.charge(valueBytes);
+        this.#held.set(write, { lockKey, valueBytes, inPool, inRequests });
+      }
+      return NOTHING_TO_RELEASE; // rule 1
+    };
     return {
       tryTake: () => {
-        const isTaken = this.#share.tryTake(valueBytes);
-        if (isTaken) this.#hold(write, { lockKey, valueBytes });
-        return isTaken;
+        const inPool = this.#share.tryTake(valueBytes);
+        return inPool && hold(inPool);
       },
-      take: async (_, owner) => {
-        await this.#share.take(valueBytes, owner);
-        this.#hold(write, { lockKey, valueBytes });
-      },
-      give: () => undefined, // rule 1
+      take: async (_, owner) => hold(await this.#share.take(valueBytes, owner)),
     };
   }
 
@@ -68,15 +76,8 @@ export class RewriteMemory {
     const held = this.#held.get(write);
     if (held === undefined) return;
     this.#held.delete(write);
-    this.#all.give(held.valueBytes); // first, so that requests that wait are not passed by the next write
-    this.#share.give(held.valueBytes);
-  }
-
-  #hold(write: AutocommitWrite, held: Held): void {
-    // While a read waited, its write may have ended, or got memory by another read.
-    if (write.isDecided || this.#held.has(write)) return this.#share.give(held.valueBytes);
-    this.#held.set(write, held);
-    this.#all.charge(held.valueBytes);
+    // Request memory first, so that requests that wait are not passed by the next write.
+    this.#all.releaseLater(held.inRequests, held.inPool);
   }
 }
 
@@ -86,7 +87,6 @@ function isSubmitted(write: AutocommitWrite): boolean {
 
 /** For a value that is read again, as after a page was missing. */
 const TAKEN: ReaderMemory = {
-  tryTake: () => true,
-  take: () => Promise.resolve(),
-  give: () => undefined,
+  tryTake: () => NOTHING_TO_RELEASE,
+  take: () => Promise.resolve(NOTHING_TO_RELEASE),
 };

@@ -356,7 +356,8 @@ export class Transactions extends ManyFields {
     const { value, version } = row;
     if (value === undefined) return undefined;
     const memory = this.#rewriteMemory?.memoryFor(key, value.length);
-    if (memory === undefined || memory.tryTake(value.length)) return { value, version };
+    if (memory === undefined || memory.tryTake(value.length) !== undefined)
+      return { value, version };
     return this.#readWithMemory(key, memory.take(value.length));
   }
 
@@ -376,7 +377,7 @@ export class Transactions extends ManyFields {
   /** A function of its own, so that the row is not kept meanwhile. */
   async #readWithMemory(
     key: Uint8Array,
-    taken: Promise<void>,
+    taken: Promise<unknown>,
   ): Promise<VersionedValue | undefined> {
     await taken;
     return this.readNewest(key);

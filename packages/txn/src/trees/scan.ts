@@ -254,7 +254,7 @@ export class Scan extends ManyFields {
     for (const { overflow } of found.long) {
       longBytes += Math.max(overflow.length, overflow.plainLength);
     }
-    await this.#memory?.take(longBytes, owner);
+    const release = await this.#memory?.take(longBytes, owner);
     try {
       for (const { index, overflow } of found.long) {
         const [key, version] = [found.keyAt(index), found.versionAt(index)];
@@ -264,7 +264,7 @@ export class Scan extends ManyFields {
         values.set(index, await this.#attempt(() => reader.read()));
       }
     } finally {
-      this.#memory?.give(longBytes);
+      release?.();
     }
     return values;
   }

@@ -340,11 +340,12 @@ class RowReader {
     if (!(found instanceof LongValue)) return found;
     const memory = this.#memoryFor(key, found, options);
     if (memory === undefined) return found.read();
-    if (!memory.tryTake(found.length)) throw new MemoryMiss();
+    const release = memory.tryTake(found.length);
+    if (release === undefined) throw new MemoryMiss();
     try {
       return found.read();
     } finally {
-      memory.give(found.length);
+      release();
     }
   }
 
@@ -400,13 +401,13 @@ class RowReader {
     if (!(found instanceof LongValue)) return found;
     const memory = this.#memoryFor(key, found, options);
     const { version, overflow } = found;
-    await memory?.take(found.length, owner);
+    const release = await memory?.take(found.length, owner);
     try {
       const row = { tree, key: ownKey, version, overflow, moveCount };
       const reader = new MovableValue(this.#pager, row, this.#packing);
       return { value: await this.#pager.attempt(() => reader.read()), version };
     } finally {
-      memory?.give(found.length);
+      release?.();
     }
   }
 

@@ -1,27 +1,24 @@
-import { type Clock, MemoryBudget, TurnBudget } from "@kvs/env";
+import { type Clock, MemoryBudget, type Reservation, TurnBudget } from "@kvs/env";
 
 /**
  * A memory budget for reading long values. Each read reserves memory according to the value's
  * length.
  */
 export interface ReaderMemory {
-  /**
-   * Reserves memory for a value if enough is available immediately, and returns whether it
-   * succeeded.
-   */
-  tryTake(valueBytes: number): boolean;
+  /** Reserves memory for a value if enough is available immediately. */
+  tryTake(valueBytes: number): ReleaseValue | undefined;
   /**
    * Reserves memory for a value, and waits until it is available.
    *
    * @param owner The read's `TurnBudget.owner`, as it was before the read first waited.
    */
-  take(valueBytes: number, owner?: object): Promise<void>;
-  /**
-   * Releases a value's memory, once the value has been returned to the caller or the read has
-   * failed.
-   */
-  give(valueBytes: number): void;
+  take(valueBytes: number, owner?: object): Promise<ReleaseValue>;
 }
+
+/** Call it once the value has been returned to the caller, or the read has failed. */
+type ReleaseValue = () => void;
+
+export const NOTHING_TO_RELEASE: ReleaseValue = () => undefined;
 
 /** Shorter values come without asking: there are limits to the requests for them. */
 export const LONG_BYTES: number = 64 << 10;
@@ -45,7 +42,7 @@ const OVERDRAFT = 1.25;
  * 4. Each value is read in a turn of its own: sixty of 10 MB take a second.
  * 5. The readers of different owners take turns. They have no shares: rule 2 gives their memory back by itself.
  */
-export class ValueMemory implements ReaderMemory {
+export class ValueMemory {
   readonly #memory: MemoryBudget;
   readonly #clock: Clock;
   readonly #turns: TurnBudget;
@@ -61,31 +58,32 @@ export class ValueMemory implements ReaderMemory {
     this.#turns = TurnBudget.of(clock);
   }
 
-  /** Takes memory for a value of so many bytes, unless somebody would have to wait. Then `give` it back. */
-  tryTake(valueBytes: number): boolean {
-    const bytes = this.#bytesFor(valueBytes);
-    return bytes === 0 || (!this.#turns.isSpent() && this.#memory.tryTake(bytes) !== undefined);
+  /** Takes memory for a value of so many bytes, unless somebody would have to wait. */
+  tryTake(valueBytes: number): Reservation | undefined {
+    return this.#turns.isSpent() ? undefined : this.#memory.tryTake(this.#bytesFor(valueBytes));
   }
 
   /** Takes memory as soon as there is some, and returns in a turn with time left. */
-  async take(valueBytes: number, owner: object | undefined = this.#turns.owner): Promise<void> {
+  async take(
+    valueBytes: number,
+    owner: object | undefined = this.#turns.owner,
+  ): Promise<Reservation> {
     const bytes = this.#bytesFor(valueBytes);
-    if (bytes === 0) return;
-    await this.#take(bytes, owner);
+    const reservation = await (this.#memory.tryTake(bytes) ?? this.#waitFor(bytes, owner));
     this.#turns.owner = owner;
     await this.#turns.wait();
+    return reservation;
   }
 
-  async #take(bytes: number, queue: object | undefined): Promise<void> {
+  #waitFor(bytes: number, queue: object | undefined): Promise<Reservation> {
     const memory = this.#memory;
-    if (memory.tryTake(bytes)) return;
     let givenBytes: number | undefined;
     const isVain = (): boolean => {
       const isStill = givenBytes === memory.givenBytes;
       givenBytes = memory.givenBytes;
       return isStill && !this.#willGive() && this.#tryOverdraw(bytes);
     };
-    await memory.takeUnlessVain(bytes, { clock: this.#clock, lookMs: PATIENCE_MS, isVain, queue });
+    return memory.takeUnlessVain(bytes, { clock: this.#clock, lookMs: PATIENCE_MS, isVain, queue });
   }
 
   /** Those who hold the memory may only be slow: if all who wait went on at once, that would end the process. */
@@ -98,30 +96,26 @@ export class ValueMemory implements ReaderMemory {
   }
 
   /** Takes memory for a reader that must not wait, since others wait for it. */
-  charge(valueBytes: number): void {
-    this.#memory.charge(this.#bytesFor(valueBytes));
+  charge(valueBytes: number): Reservation {
+    return this.#memory.charge(this.#bytesFor(valueBytes));
   }
 
-  /** The value was handed over, or could not be read. @param onGiven Called when rule 2 has given the memory of a long value back. */
-  give(valueBytes: number, onGiven?: () => void): void {
-    const bytes = this.#bytesFor(valueBytes);
-    if (bytes === 0) return;
+  /** Releases reservations in their order, after the turns of rule 2. */
+  releaseLater(...reservations: readonly Reservation[]): void {
     let turns = TURNS_KEPT;
     const keep = (): void => {
       if (turns-- > 0) return this.#clock.defer(keep);
-      this.#memory.give(bytes);
-      onGiven?.();
+      for (const reservation of reservations) reservation.release();
     };
     keep();
   }
 
   #bytesFor(valueBytes: number): number {
-    return valueBytes <= LONG_BYTES ? 0 : Math.min(COPIES * valueBytes, this.#memory.limitBytes);
+    return Math.min(COPIES * valueBytes, this.#memory.limitBytes);
   }
 }
 
-/** The part of the memory of requests that reads may hold together, and the most of that for which one of them counts. */
-const READS_PART = 1 / 4;
+/** The largest part of the pool `longReads` for which one read counts. */
 const ONE_READ_PART = 3 / 4;
 
 /**
@@ -131,12 +125,8 @@ const ONE_READ_PART = 3 / 4;
 export class ReadMemory implements ReaderMemory {
   /** For a reader that others may wait for: it does not wait for memory that they may hold. */
   readonly withoutWaiting: ReaderMemory = {
-    tryTake: (valueBytes) => {
-      this.#values.charge(valueBytes);
-      return true;
-    },
-    take: async (valueBytes) => this.#values.charge(valueBytes),
-    give: (valueBytes) => this.#values.give(valueBytes),
+    tryTake: (valueBytes) => this.#charge(valueBytes),
+    take: async (valueBytes) => this.#charge(valueBytes),
   };
   readonly #values: ValueMemory;
   readonly #reads: MemoryBudget;
@@ -144,28 +134,35 @@ export class ReadMemory implements ReaderMemory {
 
   constructor(memory: MemoryBudget, clock: Clock) {
     this.#values = new ValueMemory(memory, clock);
-    this.#reads = new MemoryBudget(Math.ceil(READS_PART * memory.limitBytes));
+    this.#reads = new MemoryBudget("longReads", memory);
     this.#turns = TurnBudget.of(clock);
   }
 
-  tryTake(valueBytes: number): boolean {
-    if (valueBytes <= LONG_BYTES) return true;
-    const bytes = this.#bytesFor(valueBytes);
-    if (!this.#reads.tryTake(bytes)) return false;
-    const isTaken = this.#values.tryTake(valueBytes);
-    if (!isTaken) this.#reads.give(bytes);
-    return isTaken;
+  tryTake(valueBytes: number): ReleaseValue | undefined {
+    if (valueBytes <= LONG_BYTES) return NOTHING_TO_RELEASE;
+    const read = this.#reads.tryTake(this.#bytesFor(valueBytes));
+    if (read === undefined) return undefined;
+    const value = this.#values.tryTake(valueBytes);
+    if (value !== undefined) return () => this.#values.releaseLater(value, read);
+    read.release();
+    return undefined;
   }
 
-  async take(valueBytes: number, owner: object | undefined = this.#turns.owner): Promise<void> {
-    if (valueBytes <= LONG_BYTES) return;
+  async take(
+    valueBytes: number,
+    owner: object | undefined = this.#turns.owner,
+  ): Promise<ReleaseValue> {
+    if (valueBytes <= LONG_BYTES) return NOTHING_TO_RELEASE;
     const bytes = this.#bytesFor(valueBytes);
-    if (!this.#reads.tryTake(bytes)) await this.#reads.takeInTurn(bytes, owner);
-    await this.#values.take(valueBytes, owner);
+    const read = this.#reads.tryTake(bytes) ?? (await this.#reads.takeInTurn(bytes, owner));
+    const value = await this.#values.take(valueBytes, owner);
+    return () => this.#values.releaseLater(value, read);
   }
 
-  give(valueBytes: number): void {
-    this.#values.give(valueBytes, () => this.#reads.give(this.#bytesFor(valueBytes)));
+  #charge(valueBytes: number): ReleaseValue {
+    if (valueBytes <= LONG_BYTES) return NOTHING_TO_RELEASE;
+    const value = this.#values.charge(valueBytes);
+    return () => this.#values.releaseLater(value);
   }
 
   #bytesFor(valueBytes: number): number {

@@ -71,14 +71,14 @@ test("a write holds memory for a long value until it is decided, and others wait
 
 test("a write waits neither for the memory of requests, nor for its own", () =>
   withWorld(async ({ budget, read, rewrite, pause }) => {
-    await budget.take(BUDGET_BYTES);
+    const all = await budget.take(BUDGET_BYTES);
 
     const write = rewrite("abc");
     await pause(500);
 
     expect(read).toEqual(["a", "b", "c"]);
     await write;
-    budget.give(BUDGET_BYTES);
+    all.release();
   }));
 
 test("a write that fails gives its memory to the next", () =>

@@ -48,25 +48,25 @@ test("readers of long values wait for each other's memory, and all get theirs", 
 
 test("a reader does not wait for ever: who has the memory may wait for the reader", async () => {
   await withBudget(async (store, budget) => {
-    await budget.take(BUDGET_BYTES);
+    const all = await budget.take(BUDGET_BYTES);
 
     expect((await store.get(bytes("a")))?.length).toBe(VALUE_BYTES);
 
     expect(budget.usedBytes).toBeGreaterThan(BUDGET_BYTES);
-    budget.give(BUDGET_BYTES);
+    all.release();
   });
 });
 
 test("who reads what is not durable yet holds locks, and does not wait", async () => {
   await withBudget(async (store, budget, sleep) => {
-    await budget.take(BUDGET_BYTES);
+    const all = await budget.take(BUDGET_BYTES);
     let isDone = false;
 
     void Promise.resolve(store.read(bytes("a"), { isNewest: true })).then(() => (isDone = true));
     await sleep(500);
 
     expect(isDone).toBe(true);
-    budget.give(BUDGET_BYTES);
+    all.release();
   });
 });
 
@@ -87,7 +87,7 @@ test("the readers of different owners take turns", () =>
   withBudget(async (store, budget, sleep, turns) => {
     const [loud, quiet] = [{ name: "loud" }, { name: "quiet" }];
     const order: string[] = [];
-    budget.charge(BUDGET_BYTES);
+    const all = budget.charge(BUDGET_BYTES);
 
     const reads = [loud, loud, loud, loud, quiet].map(async (owner) => {
       turns.owner = owner;
@@ -95,7 +95,7 @@ test("the readers of different owners take turns", () =>
       order.push(owner.name);
     });
     await sleep(500);
-    budget.give(BUDGET_BYTES);
+    all.release();
     await Promise.all(reads);
 
     // The first was under way before the others came.
@@ -108,10 +108,10 @@ test("a hundred readers leave three quarters of the memory to other requests", (
     const memory = new ReadMemory(budget, clock);
     let mostBytes = 0;
     const read = async (): Promise<void> => {
-      await memory.take(VALUE_BYTES);
+      const release = await memory.take(VALUE_BYTES);
       await pause(clock, 10);
       mostBytes = Math.max(mostBytes, budget.usedBytes);
-      memory.give(VALUE_BYTES);
+      release();
     };
 
     await Promise.all(Array.from({ length: 100 }, read));
