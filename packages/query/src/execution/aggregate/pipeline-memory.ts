@@ -40,7 +40,8 @@ export class PipelineMemory {
   /** @param at The place of the stage, for messages. */
   reserve(at: string): StageMemory {
     let bytes = 0;
-    const tryAdd = (more: number, isNeeded: boolean): boolean => {
+    const tryAdd = (change: number, isNeeded: boolean): boolean => {
+      const more = Math.max(change, -bytes); // sizes are estimates, so a stage may release too much
       if (more > 0 && !this.#hasRoom(more, isNeeded)) return false;
       if (more > 0 && isNeeded) this.#quota?.require(more);
       bytes += more;
