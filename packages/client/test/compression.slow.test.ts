@@ -168,12 +168,12 @@ test("a compressed request waits for the memory of its plain length, and gives i
   const budget = new MemoryBudget(4 << 20);
   await withServer({ budget, server: { compression: "fast" } }, async ({ connect, sleep }) => {
     const database = await connect();
-    budget.charge(2 << 20);
+    const others = budget.charge(2 << 20);
 
     const written = database.kv.put("a", runOf("a", 500_000));
     await sleep(50);
     expect(budget.waitingCount).toBe(1);
-    budget.give(2 << 20);
+    others.release();
     await written;
 
     expect(budget.usedBytes).toBe(0);

@@ -157,15 +157,6 @@ export class MemoryBudget {
     return group === undefined || this.fits(bytes, group);
   }
 
-  /**
-   * Returns the limit that caused a reservation of one item to be refused. This is the owner's
-   * share if the pool still has room, and otherwise the pool's limit.
-   */
-  reachedLimit(owner: string | undefined): { readonly isShare: boolean; readonly limit: number } {
-    const isShare = owner !== undefined && this.fits(1);
-    return { isShare, limit: isShare ? this.shareOf(owner) : this.limitBytes };
-  }
-
   /** Whether a new request of this owner would have to wait behind another. */
   hasWaiters(owner?: string): boolean {
     if (this.#waitingCount === 0) return false;
@@ -273,12 +264,6 @@ export class MemoryBudget {
     if (waiting === undefined) return;
     this.#enter(waiting);
     this.#admit();
-  }
-
-  give(bytes: number, owner?: string): void {
-    const heldBytes = owner === undefined ? this.#usedBytes : this.heldBy(owner);
-    assert(isSize(bytes) && bytes <= heldBytes, "what is given back was taken");
-    this.#change(-bytes, owner);
   }
 
   /** A hook for the memory monitor. It is called when a reservation has grown or shrunk by `bytes`. */

@@ -105,7 +105,7 @@ test("the requests of an account that wait take only its share of the places", a
   const memory = new MemoryBudget(16 << 20);
   await using world = await startWorld(WITH_ROOT, { memory });
   const loud = await keyFor(world, "loud");
-  memory.charge(9 << 20, LOUD);
+  const ofLoud = memory.charge(9 << 20, LOUD);
 
   send(world, headOf(`GET ${SHOP}/keys/k`, loud).repeat(384));
   await until(() => memory.waitingCount === 384);
@@ -115,7 +115,7 @@ test("the requests of an account that wait take only its share of the places", a
     'the API key "loud" has reached its share of 384 concurrent HTTP requests',
   );
   expect(outcomeOf(await world.ask(`PUT ${SHOP}/keys/k`, 1, ROOT))).toBe("200");
-  memory.give(9 << 20, LOUD);
+  ofLoud.release();
   await vi.waitUntil(
     async () => (await world.ask(`GET ${SHOP}/keys/k`, undefined, loud)).body === 1,
     120_000,

@@ -37,10 +37,10 @@ test("the answers that an account does not read hold up only that account", asyn
   await using world = await startWithAccounts({ environment: { ...memoryEnvironment(), memory } });
   await world.addUser("loud", ["read"]);
   const [root, loud] = [await RawClient.at(world, "root"), await RawClient.at(world, "loud")];
-  memory.charge(40 << 20, 'the user "loud"'); // as a long write that waits for a lock does
+  const requests = memory.charge(40 << 20, 'the user "loud"'); // as a long write that waits for a lock does
   expect(await loud.ask({ find: "files", ...SHOP })).toMatchObject({ ok: 1 });
-  memory.give(40 << 20, 'the user "loud"');
-  memory.charge(40 << 20, 'the unread answers of the user "loud"');
+  requests.release();
+  const answers = memory.charge(40 << 20, 'the unread answers of the user "loud"');
 
   const waiting = loud.ask({ find: "files", ...SHOP });
   await until(() => memory.waitingCount === 1);
@@ -48,7 +48,7 @@ test("the answers that an account does not read hold up only that account", asyn
 
   expect(await root.ask({ insert: "files", documents, ...SHOP })).toMatchObject({ n: 1 });
   expect(memory.waitingCount).toBe(1);
-  memory.give(40 << 20, 'the unread answers of the user "loud"');
+  answers.release();
   expect((await waiting)["cursor"].firstBatch).toHaveLength(1);
 });
 

@@ -139,7 +139,7 @@ test("the reads of two accounts take turns", () => {
         .collection("notes")
         .find({ projection: { _id: 1 } })
         .toArray();
-    memory.charge(memory.limitBytes);
+    let all = memory.charge(memory.limitBytes);
     const reads = Array.from({ length: 8 }, () => read(world.root));
     await world.sleep(500);
     let isAnswered = false;
@@ -149,13 +149,13 @@ test("the reads of two accounts take turns", () => {
     // One read was under way already. Then each account has one turn.
     for (let turn = 0; turn < 3; turn++) {
       const afterRead = memory.take(memory.limitBytes);
-      memory.give(memory.limitBytes);
-      await afterRead;
+      all.release();
+      all = await afterRead;
       await world.sleep(100);
     }
 
     expect([isAnswered, memory.waitingCount]).toEqual([true, 1]);
-    memory.give(memory.limitBytes);
+    all.release();
     await Promise.all(reads);
   });
 });

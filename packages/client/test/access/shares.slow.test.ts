@@ -172,17 +172,17 @@ test.each([
 test("a tenant's requests wait for its unread answers, in their order, and not for its long requests", () =>
   withTenants(4 << 20, async ({ world, loud, memory }) => {
     await loud.kv.put("k", TEXT + TEXT);
-    memory.charge(3 << 20, 'the tenant "loud"');
+    const requests = memory.charge(3 << 20, 'the tenant "loud"');
     expect(await loud.kv.get("k")).toBe(TEXT + TEXT);
-    memory.give(3 << 20, 'the tenant "loud"');
-    memory.charge(3 << 20, 'the unread answers of the tenant "loud"');
+    requests.release();
+    const unread = memory.charge(3 << 20, 'the unread answers of the tenant "loud"');
     const answers: unknown[] = [];
 
     const both = [loud.kv.get("k").then((value) => answers.push(value)), loud.kv.put("k", "later")];
     await world.sleep(1000);
 
     expect(answers).toEqual([]);
-    memory.give(3 << 20, 'the unread answers of the tenant "loud"');
+    unread.release();
     await Promise.all(both);
     expect(answers).toEqual([TEXT + TEXT]);
   }));
@@ -246,7 +246,7 @@ test("the live queries of a tenant that run for long leave places for those of a
         .collection("notes")
         .find({ filter: { n: { $gt: at } }, projection: { n: 1 } })
         .live();
-    memory.charge(memory.limitBytes); // a run that reads a long document waits for memory
+    const all = memory.charge(memory.limitBytes); // a run that reads a long document waits for memory
     const readers = Array.from({ length: 10 }, (_, at) => follow(loud, at));
     const results = readers.map((reader) => reader.next());
     await world.until(() => memory.waitingCount >= 4);
@@ -255,7 +255,7 @@ test("the live queries of a tenant that run for long leave places for those of a
     await readers.at(-1)!.next();
 
     expect(memory.waitingCount).toBe(4);
-    memory.give(memory.limitBytes);
+    all.release();
     await Promise.all(results);
     for (const reader of readers) await reader.return?.();
   }));

@@ -84,11 +84,8 @@ class Fixture {
 
   /** As a server's, for a caller without a share. */
   #charge(): CursorCharge {
-    let heldBytes = 0;
-    const hold = (bytes: number): void => {
-      this.memory.give(heldBytes);
-      this.memory.charge((heldBytes = bytes));
-    };
+    const held = this.memory.charge(0);
+    const hold = (bytes: number): void => held.resize(bytes);
     return { hold, refusal: () => undefined, release: () => hold(0) };
   }
 

@@ -48,10 +48,10 @@ function createNode() {
   const exhaust = (name: string, pauseMs: number): number | undefined => {
     nowMs += pauseMs;
     const owner = owners.hold(callerOf(name))!.name;
-    memory.charge(4 << 20, owner);
+    const held = memory.charge(4 << 20, owner);
     memory.onExhausted!();
     for (const action of deferred.splice(0)) action();
-    memory.give(4 << 20, owner);
+    held.release();
     return retryAfterMsOf(refusalOf(name));
   };
   return { exhaust, owners, memory, refusalOf, log, metrics, operations, lockWaits };

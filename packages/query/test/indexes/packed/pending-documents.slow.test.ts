@@ -40,8 +40,7 @@ test("a large set stays in the cache, as memory of requests, until a request wai
     await sleep(given.clock, 1000);
     expect(memory.usedBytes >> 20).toBe(50);
 
-    await memory.take(memory.limitBytes);
-    memory.give(memory.limitBytes);
+    (await memory.take(memory.limitBytes)).release();
     expect(await search(things, "large")).toEqual([0]);
   }));
 
