@@ -6,7 +6,7 @@
  * of what the other subjects leave of that (subjects.ts). The pools overlap: together they are
  * larger than the process, so the server evicts an owner that fills them all.
  *
- * `pnpm docs:generate` copies each row that has a share into docs/operating/built-in-limits.md. The
+ * `pnpm generate` copies each row that has a share into docs/operating/built-in-limits.md. The
  * row's doc comment is its text there: what the pool counts, and after a colon its errors and
  * exceptions. Line comments give the reasons.
  *

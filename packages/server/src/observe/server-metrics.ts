@@ -1,3 +1,4 @@
+import { POOLS } from "@kvs/env/internal";
 import {
   type ClusterStatus,
   type DatabaseProvider,
@@ -238,11 +239,7 @@ function addLiveMetrics(registry: Metrics, figures: () => LiveFigures): void {
     "Live query subscribers waiting for a change.",
     () => figures().waitingReaders,
   );
-  registry.gauge(
-    "kvs_live_memory_bytes",
-    "Memory used by live query results.",
-    () => figures().memoryBytes,
-  );
+  registry.gauge(...POOLS.liveResults.metric!, () => figures().memoryBytes);
   registry.total(
     "kvs_live_reruns_total",
     "Times that a live query had to run again.",
@@ -252,19 +249,15 @@ function addLiveMetrics(registry: Metrics, figures: () => LiveFigures): void {
 
 /** Adds metrics of transactions, both those of clients and those of this process. */
 function addTransactionMetrics(registry: Metrics, figures: () => TransactionFigures): void {
-  registry.gauge("kvs_transactions", "Transactions that are open.", () => figures().open);
+  registry.gauge(...POOLS.transactions.metric!, () => figures().open);
   registry.gauge(
     "kvs_transaction_oldest_seconds",
     "Age of the oldest open transaction; 0 if there is none.",
     () => figures().oldestMs / 1000,
   );
-  registry.gauge(
-    "kvs_memory_transactions_bytes",
-    "Memory used by the writes of open transactions.",
-    () => figures().writeBytes ?? 0,
-  );
+  registry.gauge(...POOLS.transactionWrites.metric!, () => figures().writeBytes ?? 0);
   registry.gauge("kvs_locks", "Keys that are locked.", () => figures().locks);
-  registry.gauge("kvs_lock_waits", "Calls waiting for a lock.", () => figures().waits);
+  registry.gauge(...POOLS.lockWaits.metric!, () => figures().waits);
   registry.gauge(
     "kvs_transactions_in_doubt",
     "Prepared transactions waiting for a commit or rollback.",

@@ -5,6 +5,7 @@ import {
   type HttpResponse,
   type Listener,
   ManyFields,
+  POOLS,
   type ProxiedClient,
   type Timer,
   TurnBudget,
@@ -744,7 +745,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       const gauge = (name: string, help: string, read: () => number): void =>
         registry.gauge(`kvs_memory_${name}`, help, read);
       gauge("limit_bytes", "Limit on the total memory for requests.", () => memory.limitBytes);
-      gauge("used_bytes", "Memory used by requests and responses.", () => memory.usedBytes);
+      registry.gauge(...POOLS.requests.metric!, () => memory.usedBytes);
       gauge("waiting", "Requests waiting for memory.", () => memory.waitingCount);
     }
     registry.gauge("kvs_cursors", "Open cursors.", () => {
