@@ -30,8 +30,8 @@ export interface Pool {
   readonly setting?: string;
   /** Absent if reservations have no owner. Waiters then only take turns. */
   readonly share?: number;
-  /** What happens to a caller when the pool is full, or its share is used up. */
-  readonly whenFull: "wait" | "spill" | "fail";
+  /** What happens to the work when the pool is full, or its share is used up. */
+  readonly whenFull: "wait" | "spill" | "fail" | "drop";
   /** The gauge that reports how much of the pool is in use. */
   readonly metric?: readonly [name: string, help: string];
 }
@@ -70,8 +70,8 @@ export type PoolName = MemoryPoolName | SlotPoolName;
 
 export const POOLS: Readonly<Record<PoolName, Pool>> = {
   /**
-   * Requests over 64 KB, and unread responses: each kind has a share of its own. Below half of the
-   * share, one request of any size is admitted. A large HTTP `GET` fails with `OVERLOADED`.
+   * Requests over 64 KB, and unread responses, with a share each: below half of the share, one
+   * request of any size is admitted. A large HTTP `GET` fails with `OVERLOADED`.
    */
   requests: {
     unit: "bytes",
@@ -95,12 +95,12 @@ export const POOLS: Readonly<Record<PoolName, Pool>> = {
   },
   // This pool is the owners' `MemoryQuota`: a query's reservation in another pool also counts here.
   // One query may take half of the request memory, and must leave its owner room for others.
-  /** Sorts, groups and updates: `MEMORY_LIMIT` if they cannot spill. */
+  /** Sorts, groups and updates: what cannot spill fails with `MEMORY_LIMIT`. */
   queries: { unit: "bytes", fraction: 1, share: 3 / 4, whenFull: "spill" },
   // `IdleCursors` charges a part of this pool to the request memory.
   /**
    * Idle cursors, plus 16 KB each: `MEMORY_LIMIT`, unless an older cursor can be closed. One cursor
-   * always fits. Cursors also count in the share for sorts.
+   * always fits. Together with sorts, the share is 3/4.
    */
   idleCursors: { unit: "bytes", fraction: 1, share: 1 / 2, whenFull: "fail" },
   /**
@@ -120,8 +120,8 @@ export const POOLS: Readonly<Record<PoolName, Pool>> = {
     metric: ["kvs_live_memory_bytes", "Memory used by live query results."],
   },
   // This is about 20,000 short documents.
-  /** Commits queued for live queries: the queries run again, without an error. */
-  liveCommits: { unit: "bytes", size: 8 << 20, share: 1 / 2, whenFull: "fail" },
+  /** Commits queued for live queries: the queries run again. */
+  liveCommits: { unit: "bytes", size: 8 << 20, share: 1 / 2, whenFull: "drop" },
   /** Searching a transaction's own writes: `MEMORY_LIMIT`. */
   searchedWrites: {
     unit: "bytes",

@@ -3,7 +3,7 @@ import { lineAt } from "./imports.ts";
 import { isTestFile, listProjects, listSources } from "./project.ts";
 import { type SourceTree } from "./source-tree.ts";
 
-/** Generated from the sources by `pnpm errors`. */
+/** Generated from the sources by `pnpm generate`. */
 export const ERRORS_FILE = "docs/errors.md";
 
 /** A code of a `KvsError`, as the sources document it. */
@@ -47,7 +47,7 @@ export function checkErrorCodes(tree: SourceTree): Finding[] {
     }
   }
   if (!tree.has(ERRORS_FILE) || tree.read(ERRORS_FILE) !== renderErrors(tree)) {
-    findings.push({ file: ERRORS_FILE, line: 1, message: `is out of date: run "pnpm errors"` });
+    findings.push({ file: ERRORS_FILE, line: 1, message: `is out of date: run "pnpm generate"` });
   }
   return findings;
 }
@@ -60,7 +60,7 @@ export function renderErrors(tree: SourceTree): string {
     "This page lists every `code` of a `KvsError`, by package. Branch on the code, never on the message.",
     "An error's `outcome` says whether a failed write took effect: `none`, `applied` or `unknown`.",
     "",
-    "`pnpm errors` generates the page from the doc comments of the error types, so edit those.",
+    "`pnpm generate` generates the page from the doc comments of the error types, so edit those.",
   ];
   const codes = listErrorCodes(tree);
   for (const owner of new Set(codes.map((each) => each.owner))) {

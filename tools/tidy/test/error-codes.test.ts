@@ -66,6 +66,6 @@ test("a page that is out of date is found", () => {
   });
 
   expect(shown(checkErrorCodes(tree))).toEqual([
-    'docs/errors.md:1 is out of date: run "pnpm errors"',
+    'docs/errors.md:1 is out of date: run "pnpm generate"',
   ]);
 });

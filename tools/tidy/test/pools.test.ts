@@ -1,18 +1,20 @@
 /**
- * The pools, caches, queues and tables that grow with callers. A new `MemoryBudget`, or a new bound on a number of things that
+ * The pools, caches, queues and tables that grow with callers. A new row in pools.ts, or a new bound on a number of things that
  * callers hold, fails here until it is listed. docs/decisions/0120-a-share-of-what-others-leave.md has the rules.
  */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { POOLS_FILE, listPools } from "../src/pool-tables.ts";
+import { treeOf } from "./tree.ts";
 
 const PACKAGES = join(import.meta.dirname, "..", "..", "..", "packages");
 
-/** What marks a pool in a source file: a budget, a cache, or a constant that bounds one of these things. */
+/** What marks a pool outside the table: a budget without a row, a cache, or a constant that bounds one of these things. */
 const THINGS =
   "CURSORS|STREAMS|SESSIONS|TRANSACTIONS|CONNECTIONS|SOCKETS|REQUESTS|EXCHANGES|DATABASES|OPEN|WAITING|WAITS|REMEMBERED|PREPARED|UNPROVEN|CHECKS";
 const MARK = new RegExp(
-  `new (MemoryBudget|FairCache)\\(|const (\\w*(?:(?:${THINGS})_MAX|CACHE_BYTES))\\b`,
+  `new (MemoryBudget|FairCache)\\((?!\\s*")|const (\\w*(?:(?:${THINGS})_MAX|CACHE_BYTES))\\b`,
   "g",
 );
 /** The packages that serve callers. */
@@ -23,7 +25,10 @@ type Place = `${string}.ts ${string}`;
 
 interface SharedPool {
   readonly what: string;
-  readonly at: readonly Place[];
+  /** Its name in pools.ts. */
+  readonly row?: string;
+  /** The parts of it that are outside that table. */
+  readonly at?: readonly Place[];
   /** In each, a loud owner meets its share and a quiet one is served: the file, and a part of the test's name. */
   readonly tests: readonly Place[];
 }
@@ -54,6 +59,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the memory of long requests and unread answers",
+    row: "requests",
     at: ["server/src/connection/frame-reservation.ts isBeyondShare"],
     tests: [
       `${OF_CLIENT} the answers that a tenant does not read`,
@@ -71,8 +77,9 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "requests of the HTTP API under way",
+    row: "httpRequests",
     at: [
-      "server/src/gateway/http-api.ts EXCHANGES_MAX ALL_EXCHANGES_MAX MemoryBudget",
+      "server/src/gateway/http-api.ts ALL_EXCHANGES_MAX",
       "node/src/network/http-service.ts REQUESTS_MAX PIPELINED_REQUESTS_MAX",
     ],
     tests: [
@@ -82,7 +89,8 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the bodies of HTTP requests",
-    at: ["node/src/network/request-bodies.ts BODIES_MAX_BYTES UNOWNED_MAX_BYTES MemoryBudget"],
+    row: "httpBodies",
+    at: ["node/src/network/request-bodies.ts UNOWNED_MAX_BYTES"],
     tests: [
       "http/test/shares.slow.test.ts only its share of the bodies",
       "node/test/network/request-bodies.slow.test.ts short bodies that never end",
@@ -95,15 +103,13 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "streams of events",
-    at: ["http/src/event-streams.ts STREAMS_MAX MemoryBudget"],
+    row: "httpStreams",
     tests: ["http/test/shares.slow.test.ts only its share of the streams"],
   },
   {
     what: "connections",
-    at: [
-      "node/src/network/open-port.ts CONNECTIONS_MAX",
-      "server/src/limits/limiter.ts MemoryBudget",
-    ],
+    row: "connections",
+    at: ["node/src/network/open-port.ts CONNECTIONS_MAX"],
     tests: [`${OF_CLIENT} only its share of the connections`],
   },
   {
@@ -113,7 +119,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the memory of idle cursors",
-    at: ["server/src/limits/idle-cursors.ts MemoryBudget"],
+    row: "idleCursors",
     tests: [
       `${OF_CLIENT} the idle cursors of a tenant`,
       "http/test/shares.slow.test.ts the idle cursors of an account",
@@ -122,25 +128,24 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the cursors of the HTTP API",
-    at: ["http/src/cursors.ts NODE_CURSORS_MAX MemoryBudget"],
+    row: "httpCursors",
     tests: ["http/test/shares.slow.test.ts only its share of the number of cursors"],
   },
   {
     what: "the writes of open transactions",
-    at: ["txn/src/isolation/write-set.ts MemoryBudget"],
+    row: "transactionWrites",
     tests: [`${OF_CLIENT} the open transactions of a tenant`],
   },
   {
     what: "open transactions",
-    at: [
-      "txn/src/transactions/transactions.ts OPEN_MAX MemoryBudget",
-      "server/src/tenants/tenant-guard.ts TRANSACTIONS_MAX",
-    ],
+    row: "transactions",
+    at: ["server/src/tenants/tenant-guard.ts TRANSACTIONS_MAX"],
     tests: ["txn/test/transactions/transaction.test.ts only its share of the open transactions"],
   },
   {
     what: "the transactions of MongoDB's drivers",
-    at: ["mongodb/src/sessions/transactions.ts OPEN_MAX OWNER_OPEN_MAX MemoryBudget"],
+    row: "mongoTransactions",
+    at: ["mongodb/src/sessions/transactions.ts OWNER_OPEN_MAX"],
     tests: ["mongodb/test/sessions/sessions.slow.test.ts leave some to another"],
   },
   {
@@ -155,7 +160,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the memory of sorts, groups, updates and decoded documents",
-    at: ["server/src/limits/owners.ts MemoryBudget"],
+    row: "queries",
     tests: [`${OF_CLIENT} the open sorts of a tenant without a quota`],
   },
   {
@@ -165,12 +170,12 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "waits for locks",
-    at: ["txn/src/isolation/lock-table.ts LOCK_WAITS_MAX MemoryBudget"],
+    row: "lockWaits",
     tests: ["txn/test/commit/autocommit-waits.test.ts only its share of the waits"],
   },
   {
     what: "prepared transactions",
-    at: ["txn/src/transactions/prepared-transactions.ts PREPARED_MAX MemoryBudget"],
+    row: "preparedTransactions",
     tests: ["txn/test/transactions/prepared.slow.test.ts only its share of the prepared"],
   },
   {
@@ -188,17 +193,17 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "databases in use",
-    at: ["server/src/connection/open-databases.ts MemoryBudget"],
+    row: "databases",
     tests: ["server/test/connection/open-databases.test.ts only its share of the databases"],
   },
   {
     what: "what searches derive from the writes of their transactions",
-    at: ["query/src/indexes/packed/pending-documents.ts MemoryBudget"],
+    row: "searchedWrites",
     tests: [`${OF_ENGINE} the searches in the transactions`],
   },
   {
     what: "the pending documents that open searches keep",
-    at: ["query/src/indexes/packed/pending-documents.ts HELD_SHARE MemoryBudget"],
+    row: "pendingSets",
     tests: [`${OF_ENGINE} the open searches of a tenant`],
   },
   {
@@ -216,7 +221,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the memory of long values, in turns",
-    at: ["txn/src/trees/value-memory.ts MemoryBudget"],
+    row: "longReads",
     tests: ["txn/test/trees/value-memory.test.ts different owners take turns"],
   },
   {
@@ -226,17 +231,17 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the memory of updates of long documents, in turns",
-    at: ["txn/src/commit/rewrite-memory.ts MemoryBudget"],
+    row: "rewrites",
     tests: ["txn/test/commit/rewrite-memory.slow.test.ts different owners take turns"],
   },
   {
     what: "the decoding of long documents, in turns",
-    at: ["query/src/language/decoding-memory.ts MemoryBudget"],
+    row: "decodings",
     tests: ["query/test/language/decoding-memory.slow.test.ts wait to decode take turns"],
   },
   {
     what: "the steps of packers, and of searches that index many pending documents, in turns",
-    at: ["query/src/indexes/packed/step-memory.ts MemoryBudget"],
+    row: "indexSteps",
     tests: ["query/test/indexes/packed/step-memory.test.ts different databases take turns"],
   },
   {
@@ -274,30 +279,32 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "compiled filters",
-    at: ["query/src/language/filter-memory.ts MemoryBudget"],
+    row: "filters",
     tests: [`${OF_CLIENT} the filters of a tenant's open`],
   },
   {
     what: "the results of live queries",
-    at: ["query/src/engine/live/live-memory.ts MemoryBudget"],
+    row: "liveResults",
     tests: [`${OF_CLIENT} the live queries of a tenant hold only`],
   },
   {
     what: "commits that wait for live queries",
-    at: ["query/src/engine/live/commit-feed.ts MemoryBudget"],
+    row: "liveCommits",
     tests: ["query/test/engine/live/commit-feed.test.ts the commits of one owner"],
   },
   {
     what: "live queries that run at once",
-    at: ["query/src/engine/live/live-queries.ts MemoryBudget"],
+    row: "liveRuns",
     tests: [`${OF_CLIENT} the live queries of a tenant that run`],
   },
 ];
 
+/** Rows that have only one owner: a subject, or an embedded database. */
+const UNSHARED_ROWS = ["subjectQueries", "embeddedSorts"];
+
 /** Bounds that need no share, each with the reason. */
 const NO_POOL: Readonly<Record<Place, string>> = {
   "protocol/src/base/limits.ts CURSORS_MAX TRANSACTIONS_MAX": "of one connection",
-  "server/src/limits/ruled-callers.ts MemoryBudget": "of one subject",
   "http/src/transactions.ts TRANSACTIONS_MAX": "of one account",
   "http/src/event-streams.ts OWN_STREAMS_MAX": "of one account",
   "mongodb/src/sessions/transaction-parts.ts DATABASES_MAX": "of one transaction",
@@ -308,8 +315,6 @@ const NO_POOL: Readonly<Record<Place, string>> = {
   "mongodb/src/commit-delay.ts WAITING_MAX": "beyond it, writes go on at once",
   "node/src/network/accept-batches.ts BATCH_SOCKETS_MAX": "beyond it, sockets are served at once",
   "node/src/network/http-service.ts BATCH_REQUESTS_MAX": "beyond it, requests begin at once",
-  "query/src/engine/database-engine.ts MemoryBudget":
-    "the sorts of an embedded database, which has no accounts",
   "query/src/indexes/search/search-index.ts CHECK_CACHE_BYTES": "of one check of an index",
   "query/src/indexes/series/bucket-writer.ts OPEN_MAX": "of one step of a packer",
   "search/src/analysis/word-cache.ts WORDS_MAX":
@@ -323,7 +328,7 @@ const NO_POOL: Readonly<Record<Place, string>> = {
   "txn/src/trees/scan.ts TURN_WAITS_MAX": "of one step of a scan",
 };
 
-const PLACES = [...SHARED.flatMap(({ at }) => at), ...Object.keys(NO_POOL)];
+const PLACES = [...SHARED.flatMap(({ at = [] }) => at), ...Object.keys(NO_POOL)];
 /** Each as `file word`. */
 const LISTED = PLACES.flatMap((place) => {
   const [file, ...words] = place.split(" ");
@@ -340,7 +345,16 @@ function exists(place: string): boolean {
   return read(place.slice(0, at)).includes(place.slice(at + 1));
 }
 
-test("every budget, and every bound on what callers hold, is listed", () => {
+test("every row of the table of pools is listed, and one with a share has a test", () => {
+  const rows = listPools(treeOf({ [POOLS_FILE]: read(join("..", POOLS_FILE)) }));
+
+  const listed = [...SHARED.flatMap(({ row }) => row ?? []), ...UNSHARED_ROWS];
+  expect(rows.map(({ name }) => name).toSorted()).toEqual(listed.toSorted());
+  const shared = rows.filter(({ members }) => members.has("share"));
+  expect(shared.filter(({ name }) => UNSHARED_ROWS.includes(name))).toEqual([]);
+});
+
+test("every cache, and every bound on what callers hold, is listed", () => {
   const found = globSync(SOURCES, { cwd: PACKAGES }).flatMap((file) =>
     Array.from(
       read(file).matchAll(MARK),
@@ -350,7 +364,7 @@ test("every budget, and every bound on what callers hold, is listed", () => {
 
   const marked = LISTED.filter((each) => found.includes(each));
   expect(found.toSorted()).toEqual(marked.toSorted());
-  expect(found).toContain("txn/src/isolation/write-set.ts MemoryBudget");
+  expect(found).toContain("vector/src/block-cache.ts FairCache");
 });
 
 test("everything that is listed exists", () => {

@@ -15,6 +15,7 @@ import { checkShell } from "../src/check-shell.ts";
 import { checkSkips } from "../src/check-skips.ts";
 import { checkWords } from "../src/check-words.ts";
 import { checkErrorCodes } from "../src/error-codes.ts";
+import { checkPoolTables } from "../src/pool-tables.ts";
 import { listProjects } from "../src/project.ts";
 import { readSourceTree } from "../src/source-tree.ts";
 import { checkVersions } from "../src/versions.ts";
@@ -37,6 +38,7 @@ test.for([
   ["shell", checkShell],
   ["mutants", checkMutants],
   ["errors", checkErrorCodes],
+  ["pools", checkPoolTables],
   ["versions", checkVersions],
 ] as const)("the repository passes the check of %s", ([, check]) => {
   expect(shown(check(tree))).toEqual([]);
