@@ -1,4 +1,10 @@
-import { KvsError, type MemoryBudget, type Reservation, SUBJECT_SHARE } from "@kvs/env/internal";
+import {
+  KvsError,
+  type MemoryBudget,
+  type Reservation,
+  SUBJECT_SHARE,
+  formatSize,
+} from "@kvs/env/internal";
 import { type OwnedQuota } from "@kvs/protocol";
 import { type IdleCursors } from "./idle-cursors.ts";
 
@@ -71,7 +77,7 @@ export class QueryQuota implements OwnedQuota {
         ? ["its", "ask for a larger quota"]
         : ["its share of", "give the server more memory"];
     const message =
-      `the queries of ${this.shareOwner} need more than ${limit} ${limitBytes} bytes of memory; ` +
+      `the queries of ${this.shareOwner} need more than ${limit} ${formatSize(limitBytes)} of memory; ` +
       `run fewer at once, close cursors and live queries, or ${remedy}`;
     const details = { limitBytes, mongoCode: 146 };
     throw new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
