@@ -4,9 +4,9 @@ export const mutants = [
     id: "server.ack-before-commit",
     breaks: "a put is answered before it is durable",
     file: "packages/server/src/connection/handlers.ts",
-    find: "if (answer instanceof Promise) handled.later(answer, writer);",
+    find: "if (!(result instanceof Promise)) responder.respond(request, result, writer);",
     replace:
-      'if (answer instanceof Promise && request.type === "put") { answer.catch(() => undefined); handled.answer(1, NUMBER); }\nelse if (answer instanceof Promise) handled.later(answer, writer);',
+      'if (result instanceof Promise && data.type === "put") { result.catch(() => undefined); responder.respond(request, 1, NUMBER); }\nelse if (!(result instanceof Promise)) responder.respond(request, result, writer);',
     tests: {
       "packages/server/test/exchange.slow.test.ts": "what is answered has taken effect",
       "packages/client/test/faults.slow.test.ts": "a server that dies: each write happens once",
@@ -69,7 +69,7 @@ export const mutants = [
   {
     id: "server.limit-reads-after-write",
     breaks: "a read that was put off sees a later write",
-    file: "packages/server/src/connection/exchange.ts",
+    file: "packages/server/src/connection/responder.ts",
     find: " && writeCount === this.#writeCount",
     replace: "",
     tests: { "packages/server/test/exchange.slow.test.ts": "do not see its later write" },

@@ -65,11 +65,12 @@ import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { AnswerCompression } from "./answer-compression.ts";
 import { CallerTraces } from "./caller-traces.ts";
-import { Exchange, shuttingDown } from "./exchange.ts";
+import { Exchange } from "./exchange.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "./frame-reservation.ts";
 import { Inbox } from "./inbox.ts";
 import { type DatabaseLease, type OpenDatabases } from "./open-databases.ts";
 import { type AnswerFlusher, Outbox } from "./outbox.ts";
+import { shuttingDown } from "./shutdown.ts";
 
 /** What all connections of a server share. */
 export interface ConnectionHost {
@@ -186,7 +187,7 @@ export class ClientConnection extends ManyFields {
   }
 
   get inFlightCount(): number {
-    return this.#exchange?.inFlightCount ?? 0;
+    return this.#exchange?.gate.inFlight.size ?? 0;
   }
 
   get cursorCount(): number {
@@ -201,7 +202,9 @@ export class ClientConnection extends ManyFields {
   /** Whether a long frame holds memory that will be freed once the client finishes what it has begun. */
   get hasLongFrame(): boolean {
     const isHeld = this.#inbox.hasLongFrame && !this.#outbox.isBlocked && !this.#isMemoryMissing;
-    return isHeld || this.#reservations.length > 0 || this.#exchange?.hasLongInFlight === true;
+    if (isHeld || this.#reservations.length > 0) return true;
+    const inFlight = this.#exchange?.gate.inFlight.toArray() ?? [];
+    return inFlight.some(({ reservation }) => reservation !== undefined);
   }
 
   get transactionCount(): number {
@@ -283,7 +286,7 @@ export class ClientConnection extends ManyFields {
   #retryShare(): void {
     if (!this.#outbox.wasBeyondShare || this.#state !== "open") return;
     this.#outbox.wasBeyondShare = false;
-    this.#exchange!.catchUp();
+    this.#exchange!.responder.catchUp();
     this.#continue();
   }
 
@@ -350,7 +353,7 @@ export class ClientConnection extends ManyFields {
     const taken = memory.tryTake(bytes, owner);
     if (taken !== undefined) return taken;
     // The frame's requests are urgent, or refused at once.
-    if (this.#exchange?.isShedding === true) return memory.charge(bytes, owner);
+    if (this.#exchange?.gate.isShedding === true) return memory.charge(bytes, owner);
     this.#awaitedFrames++;
     this.#host.metrics.framesAwaited.add();
     return memory
@@ -640,7 +643,7 @@ export class ClientConnection extends ManyFields {
 
   #drained(): void {
     this.#outbox.drained();
-    this.#exchange?.catchUp();
+    this.#exchange?.responder.catchUp();
     this.#continue();
   }
 

@@ -212,9 +212,14 @@ export class CursorTable {
 export interface StepBounds {
   readonly itemsMax: number;
   readonly bytesMax: number;
-  /** Called at once. Returns what the step waits for, unless it waits in the queue of the transaction. */
-  readonly pace?: ((transaction?: ClientTransaction) => Promise<void> | undefined) | undefined;
+  readonly pace?: Pace | undefined;
 }
+
+/**
+ * Makes a request wait for its caller's rate limits. In a transaction, the wait joins the
+ * transaction's queue. Otherwise it returns a promise if the request must wait.
+ */
+export type Pace = (transaction: ClientTransaction | undefined) => Promise<void> | undefined;
 
 function expired(id: number): Error {
   return protocolError(

@@ -1,16 +1,21 @@
-import { decodeDocument } from "@kvs/codec";
+/**
+ * The handlers of requests. Each reads its request's remaining fields, calls the executor, and gives
+ * the result to the `Responder`. A put, like most requests, needs only `handleData` and `execute`.
+ * The comments of the others show "CODE fields → fields of the response".
+ *
+ * A handler may throw only while its request has had no effect. No callback that outlasts a handler
+ * refers to the `ClientRequest`, which would keep the whole frame in memory.
+ */
+import { type DocumentObject, decodeDocument } from "@kvs/codec";
 import { CancelSource } from "@kvs/env";
 import {
   type Batches,
+  type CallerContext,
+  CURSOR_BATCH_BYTES,
   type DataRequest,
-  type DatabaseExecutor,
-  type Executor,
-  type LiveAnswer,
-  type FeedMessage,
   type FrameReader,
-  type FrameWriter,
-  type HostedReplica,
   type GatewayCursorContext,
+  type HostedReplica,
   type ItemWriter,
   NOTHING,
   NUMBER,
@@ -18,182 +23,122 @@ import {
   REQUEST_FORMATS,
   type ReadConsistency,
   RequestCode,
-  type RequestContext,
   type RequestFormat,
-  type RequestKind,
   checkGlobalId,
   checkPrepareOptions,
+  isLive,
   protocolError,
   readTransactionOptions,
   requestFormat,
-  isLive,
 } from "@kvs/protocol/internal";
-import { type CursorTable, type StepBounds } from "./cursor-table.ts";
-import { type ClientTransaction } from "./client-transaction.ts";
-import { type BegunTransaction, type TransactionTable } from "./transaction-table.ts";
+import { type Pace } from "./cursor-table.ts";
+import type { ClientRequest, Exchange } from "./exchange.ts";
+import { readAs } from "./request-header.ts";
+import { type Poll, type ResponseWriter } from "./responder.ts";
+import { type BegunTransaction } from "./transaction-table.ts";
 
-/** Writes the fields of an answer. */
-export interface AnswerWriter<T> {
-  /** The number of fields that `write` writes. */
-  readonly fields: number;
-  write(frame: FrameWriter, value: T): void;
-  /** Of the step of a cursor: what writes its items. */
-  itemsOf?(value: T): ItemWriter;
-  /** Of a step for a follower: its message. */
-  messageOf?(value: T): FeedMessage | undefined;
+type Handler = (exchange: Exchange, request: ClientRequest, reader: FrameReader) => void;
+
+/** Runs the handler of a request that the gate has admitted. */
+export function handleRequest(exchange: Exchange, request: ClientRequest): void {
+  HANDLERS[request.header.kind.code]!(exchange, request, request.frame.reader);
 }
 
-/** What a handler works with: one request of an open connection. */
-export interface HandledRequest {
-  readonly executor: DatabaseExecutor;
-  /** The executor that answers it: the database, or the transaction that it entered. */
-  readonly target: Executor;
-  /** The context in which it is executed. */
-  readonly context: RequestContext;
-  /** Becomes the member of `context` with this name. */
-  afterWrites: number | undefined;
-  /** Of a BEGIN_AHEAD. */
-  readonly serial: number | undefined;
-  readonly replica: HostedReplica | undefined;
-  readonly cursors: CursorTable;
-  readonly transactions: TransactionTable;
-  /** When the request is handled. */
-  readonly nowMs: number;
-  /** The most items in one step of a cursor. */
-  readonly itemsMax: number;
-  /** The bytes after which a step ends. */
-  readonly stepBytes: number;
-  /** The transaction that it entered. */
-  readonly transaction: ClientTransaction | undefined;
-  /** Makes this step of a cursor wait for the rates of the connection; absent if there are none. */
-  readonly paceStep: StepBounds["pace"];
-  /**
-   * Makes a transaction the target of this request. If it is not answered in time, the transaction is
-   * rolled back.
-   *
-   * @throws {KvsError} `TXN_ENDED` if there is none with this number.
-   */
-  enter(transaction: number): ClientTransaction;
-  /** Allows the request to read stale data on a replica. */
-  relax(consistency: ReadConsistency): void;
-  /** Makes the request read as of a version. */
-  readAt(version: number): void;
-  /** Reads the fields of an AS, and makes the request obey the rules for its claims. @returns The kind of that request. */
-  readAs(reader: FrameReader): RequestKind;
-  /** Continues with this request in the next turn. Later requests of the connection wait for it. */
-  pause(resume: () => void): void;
-  /** Answers now. */
-  answer<T>(value: T, writer: AnswerWriter<T>): void;
-  /**
-   * Answers when the promise settles; nothing of the reader is used after that.
-   *
-   * @param cancel Stops a long read once its answer is no longer awaited.
-   */
-  later<T>(promise: Promise<T>, writer: AnswerWriter<T>, cancel?: () => void): void;
-  /** As `later`, for a read of one value that `again` can repeat. */
-  laterOrAgain<T>(promise: Promise<T>, writer: AnswerWriter<T>, again: () => T | Promise<T>): void;
-  /** As `later`, for the poll of a live query. */
-  laterPoll(poll: Poll, writer: AnswerWriter<unknown>): void;
+/** Handles a request of the request table, whose row says how to read it and how to respond. */
+function handleData(exchange: Exchange, request: ClientRequest, format: RequestFormat): void {
+  const { reader } = request.frame;
+  if (format.answer.type === "batches") openCursor(exchange, request, format, format.answer);
+  else if (format.readInSteps === undefined)
+    execute(exchange, request, format.read(reader), format);
+  else readStep(exchange, request, format.readInSteps(reader), format);
 }
 
-/** The request `live` or `liveAll`, under way. */
-export interface Poll {
-  readonly answer: Promise<LiveAnswer | readonly LiveAnswer[]>;
-  readonly again: () => Poll["answer"];
-  readonly cancel: () => void;
-}
-
-/**
- * Handles one kind of request: reads all of its fields, then answers, now or later. What it throws
- * becomes the answer; nothing has happened then.
- */
-type Handler = (handled: HandledRequest, reader: FrameReader) => void;
-
-/** Any request of the table: its format says how it is read and answered. */
-function handleData(handled: HandledRequest, reader: FrameReader, format: RequestFormat): void {
-  if (format.answer.type === "batches") {
-    const [first, itemsMax] = [format.read(reader), reader.uint()];
-    const request = format.afterItemsMax?.read(reader, first) ?? first;
-    openCursor(handled, { itemsMax, request, format: format.answer });
-  } else if (format.readInSteps === undefined) execute(handled, format.read(reader), format);
-  else readStep(handled, format.readInSteps(reader), format);
-}
-
+/** Reads the next part of a long request, and executes the request after its last part. */
 function readStep(
-  handled: HandledRequest,
+  exchange: Exchange,
+  request: ClientRequest,
   steps: Iterator<void, DataRequest>,
   format: RequestFormat,
 ): void {
   const step = steps.next();
-  if (step.done === true) execute(handled, step.value, format);
-  else handled.pause(() => readStep(handled, steps, format));
+  if (step.done === true) execute(exchange, request, step.value, format);
+  else exchange.pause(request, () => readStep(exchange, request, steps, format));
 }
 
-function execute(handled: HandledRequest, request: DataRequest, format: RequestFormat): void {
-  const { target, context } = handled;
-  const writer = format.answer as AnswerWriter<unknown>;
+function execute(
+  { deps, responder }: Exchange,
+  request: ClientRequest,
+  data: DataRequest,
+  format: RequestFormat,
+): void {
+  const { transaction, context } = request;
+  const executor = transaction ?? deps.executor;
+  const writer = format.answer as ResponseWriter<unknown>;
   if (format.isLong === true) {
     const canceled = new CancelSource();
     const cancel = (): void => canceled.cancel();
-    const ask = (): Promise<unknown> =>
-      Promise.resolve(target.execute(request, { ...context, signal: canceled.signal }));
-    if (isLive(request)) {
-      const again = ask as Poll["again"];
-      handled.laterPoll({ answer: again(), again, cancel }, writer);
-    } else handled.later(ask(), writer, cancel);
+    const run = (): Promise<unknown> =>
+      Promise.resolve(executor.execute(data, { ...context, signal: canceled.signal }));
+    if (isLive(data)) responder.respondToPoll(request, run as Poll, writer, cancel);
+    else responder.respondLater(request, run(), writer, cancel);
     return;
   }
-  const answer = target.execute(request, context);
-  if (answer instanceof Promise && target === handled.executor && format.isOneValue === true) {
-    handled.laterOrAgain(answer, writer, () => target.execute(request, context));
-    return;
-  }
-  if (answer instanceof Promise) handled.later(answer, writer);
-  else handled.answer(answer, writer);
+  const result = executor.execute(data, context);
+  if (!(result instanceof Promise)) responder.respond(request, result, writer);
+  else if (transaction === undefined && format.isOneValue === true) {
+    responder.respondToRead(request, result, writer, () => executor.execute(data, context));
+  } else responder.respondLater(request, result, writer);
 }
 
-interface CursorRequest {
-  readonly request: DataRequest;
-  readonly format: ItemWriter;
-  readonly itemsMax: number;
-}
-
-/** Opens a cursor and answers with its first step. */
-function openCursor(handled: HandledRequest, { request, format, itemsMax }: CursorRequest): void {
-  const { cursors, target, context, nowMs, transaction } = handled;
-  cursors.makeRoom(nowMs);
-  const isFeed = request.type === "follow";
-  const holdsLog = isFeed || request.type === "copy";
-  // A share must not end a backup, a follower or other work of an administrator.
-  const charge = REQUEST_FORMATS[request.type].scope === "data" ? cursors.newCharge() : undefined;
+/** Opens a cursor, and responds with its first step. */
+function openCursor(
+  exchange: Exchange,
+  request: ClientRequest,
+  row: RequestFormat,
+  format: ItemWriter,
+): void {
+  const { deps, cursors, gate, responder } = exchange;
+  const { frame, context, transaction } = request;
+  const fields = row.read(frame.reader);
+  const itemsMax = frame.reader.uint();
+  const data = row.afterItemsMax?.read(frame.reader, fields) ?? fields;
+  cursors.makeRoom(gate.nowMs);
+  const isFeed = data.type === "follow";
+  const holdsLog = isFeed || data.type === "copy";
+  // An owner's share must not end a backup, a stream reader or other administrative work.
+  const charge = REQUEST_FORMATS[data.type].scope === "data" ? cursors.newCharge() : undefined;
   const own: GatewayCursorContext = { ...context, onCursorClosed: () => charge?.release() };
-  const batches = target.execute(request, own) as Batches<never> | Promise<Batches<never>>;
+  const executor = transaction ?? deps.executor;
+  const batches = executor.execute(data, own) as Batches<never> | Promise<Batches<never>>;
   const id = cursors.open(
     { batches: new OpenBatches(batches), format, transaction, holdsLog, isFeed, charge },
-    nowMs,
+    gate.nowMs,
   );
-  handled.later(stepOf(handled, id, itemsMax), STEP, () => cursors.close(id));
+  responder.respondLater(request, stepCursor(exchange, id, itemsMax), STEP, () =>
+    cursors.close(id),
+  );
 }
 
-/** A step, and the cursor to go on with: 0 after the last. */
-interface AnsweredStep {
+interface StepResponse {
+  /** The id with which the client asks for the next step, or 0 after the last step. */
   readonly cursor: number;
   readonly items: readonly never[];
   readonly format: ItemWriter;
 }
 
-async function stepOf(
-  { cursors, itemsMax, stepBytes }: HandledRequest,
+async function stepCursor(
+  exchange: Exchange,
   id: number,
-  asked: number,
-  pace?: StepBounds["pace"],
-): Promise<AnsweredStep> {
-  const bounds = { itemsMax: Math.max(1, Math.min(asked, itemsMax)), bytesMax: stepBytes };
-  const { items, isEnd, format } = await cursors.step(id, { ...bounds, pace });
+  wantedItems: number,
+  pace?: Pace,
+): Promise<StepResponse> {
+  const itemsMax = Math.max(1, Math.min(wantedItems, exchange.itemsMax));
+  const bytesMax = exchange.gate.throttle?.stepBytes ?? CURSOR_BATCH_BYTES;
+  const { items, isEnd, format } = await exchange.cursors.step(id, { itemsMax, bytesMax, pace });
   return { cursor: isEnd ? 0 : id, items, format };
 }
 
-const STEP: AnswerWriter<AnsweredStep> = {
+const STEP: ResponseWriter<StepResponse> = {
   fields: 2,
   itemsOf: ({ format }) => format,
   write(frame, { cursor, items, format }) {
@@ -204,43 +149,42 @@ const STEP: AnswerWriter<AnsweredStep> = {
 };
 
 /** CURSOR_NEXT cursor, itemsMax → cursor or 0 at the end, items. */
-const handleCursorNext: Handler = (handled, reader) => {
+const handleCursorNext: Handler = (exchange, request, reader) => {
   const id = reader.uint();
-  const step = stepOf(handled, id, reader.uint(), handled.paceStep);
-  handled.later(step, STEP, () => handled.cursors.close(id));
+  const step = stepCursor(exchange, id, reader.uint(), request.pace);
+  exchange.responder.respondLater(request, step, STEP, () => exchange.cursors.close(id));
 };
 
-/** FOLLOW_NEXT cursor → as CURSOR_NEXT, for a cursor of FOLLOW. Several may be open, and are answered in order. */
-const handleFollowNext: Handler = (handled, reader) => {
+/** FOLLOW_NEXT cursor → as CURSOR_NEXT. Several may be in flight, and they end in their order. */
+const handleFollowNext: Handler = ({ cursors, responder }, request, reader) => {
   const id = reader.uint();
-  const step = handled.cursors.queueStep(id);
-  const answer = step.then(({ items, isEnd, format }) => ({
-    cursor: isEnd ? 0 : id,
-    items,
-    format,
-  }));
-  handled.later(answer, FOLLOW_STEP, () => handled.cursors.close(id));
+  const step = cursors
+    .queueStep(id)
+    .then(({ items, isEnd, format }) => ({ cursor: isEnd ? 0 : id, items, format }));
+  responder.respondLater(request, step, FOLLOW_STEP, () => cursors.close(id));
 };
 
-const FOLLOW_STEP: AnswerWriter<AnsweredStep> = { ...STEP, messageOf: ({ items }) => items.at(-1) };
+const FOLLOW_STEP: typeof STEP = { ...STEP, messageOf: ({ items }) => items.at(-1) };
 
-/** CURSOR_CLOSE cursor → nothing. Closing what is not open is fine. */
-const handleCursorClose: Handler = (handled, reader) => {
-  handled.cursors.close(reader.uint());
-  handled.answer(undefined, NOTHING);
+/** CURSOR_CLOSE cursor → nothing. It also succeeds if the cursor is not open. */
+const handleCursorClose: Handler = ({ cursors, responder }, request, reader) => {
+  cursors.close(reader.uint());
+  responder.respond(request, undefined, NOTHING);
 };
 
-/** BEGIN options → transaction, its id. */
-const handleBegin: Handler = (handled, reader) => {
+/** BEGIN options → the transaction's number, its id. It also handles BEGIN_AHEAD. */
+const handleBegin: Handler = ({ deps, transactions, responder }, request, reader) => {
   const given = readTransactionOptions(decodeDocument(reader.bytes()));
-  const { claims } = handled.context;
+  const { claims, serial } = request.header;
   const options = claims === undefined ? given : { ...given, claims };
-  const { transactions, executor, serial } = handled;
-  if (serial === undefined) handled.later(transactions.begin(executor, options), BEGUN);
-  else handled.later(transactions.beginAhead(executor, options, serial), BEGUN);
+  const begun =
+    serial === undefined
+      ? transactions.begin(deps.executor, options)
+      : transactions.beginAhead(deps.executor, options, serial);
+  responder.respondLater(request, begun, BEGUN);
 };
 
-const BEGUN: AnswerWriter<BegunTransaction> = {
+const BEGUN: ResponseWriter<BegunTransaction> = {
   fields: 2,
   write(frame, { number, id }) {
     frame.uint(number);
@@ -248,118 +192,137 @@ const BEGUN: AnswerWriter<BegunTransaction> = {
   },
 };
 
+/**
+ * Reads the number of a transaction, and returns the request as a part of that transaction.
+ *
+ * @throws {KvsError} `TXN_ENDED` if the connection has no transaction with this number.
+ */
+function joinTransaction({ transactions }: Exchange, request: ClientRequest): ClientRequest {
+  const transaction = transactions.get(request.frame.reader.uint());
+  void request.pace?.(transaction);
+  return { ...request, transaction };
+}
+
 /** WITHIN transaction, code, fields … → as the request with this code. */
-const handleWithin: Handler = (handled, reader) => {
-  handled.enter(reader.uint());
+const handleWithin: Handler = (exchange, request, reader) => {
+  const joined = joinTransaction(exchange, request);
   const code = reader.uint();
   const format = requestFormat(code);
   if (format?.scope !== "data") {
     throw reader.badField(`a request with code ${code} is not made within a transaction`);
   }
-  handleData(handled, reader, format);
+  handleData(exchange, joined, format);
 };
 
-/** AT_COMMIT transaction, writes before it, code, fields … → as the write with this code. */
-const handleAtCommit: Handler = (handled, reader) => {
-  handled.enter(reader.uint());
-  handled.afterWrites = reader.uint();
+/** AT_COMMIT transaction, afterWrites, code, fields … → as the write with this code. */
+const handleAtCommit: Handler = (exchange, request, reader) => {
+  const joined = joinTransaction(exchange, request);
+  const context = { ...request.context, afterWrites: reader.uint() };
   const code = reader.uint();
   const format = requestFormat(code);
   if (format?.scope !== "data" || !format.kind.isWrite)
     throw reader.badField(`a request with code ${code} is no write`);
-  handleData(handled, reader, format);
+  handleData(exchange, { ...joined, context }, format);
 };
 
-/** RELAXED maxStalenessMs?, minVersion, code, field … → as the request with this code, which only reads. */
-const handleRelaxed: Handler = (handled, reader) => {
+/** RELAXED maxStalenessMs?, minVersion, code, fields … → as the read with this code. */
+const handleRelaxed: Handler = (exchange, request, reader) => {
+  const consistency = readConsistency(reader);
+  let code = reader.uint();
+  let claims: CallerContext["claims"];
+  if (code === RequestCode.AS) ({ claims, code } = readAs(reader));
+  const relaxed = { ...request, context: { ...request.context, consistency, claims } };
+  if (code === RequestCode.AT) handleAt(exchange, relaxed, reader);
+  else handleRead(exchange, relaxed, code);
+};
+
+function readConsistency(reader: FrameReader): ReadConsistency {
   const maxStalenessMs = reader.uintIfAny();
   const minVersion = reader.uint();
-  if (maxStalenessMs === undefined) handled.relax({ consistency: "local", minVersion });
-  else if (maxStalenessMs === 0) handled.relax({ consistency: "linearizable" });
-  else handled.relax({ consistency: "bounded", maxStalenessMs, minVersion });
-  let code = reader.uint();
-  if (code === RequestCode.AS) ({ code } = handled.readAs(reader));
-  if (code === RequestCode.AT) handleAt(handled, reader);
-  else handleRead(handled, reader, code);
+  if (maxStalenessMs === undefined) return { consistency: "local", minVersion };
+  if (maxStalenessMs === 0) return { consistency: "linearizable" };
+  return { consistency: "bounded", maxStalenessMs, minVersion };
+}
+
+/** AT version, code, fields … → as the read with this code. */
+const handleAt: Handler = (exchange, request, reader) => {
+  const context = { ...request.context, at: reader.uint() };
+  handleRead(exchange, { ...request, context }, reader.uint());
 };
 
-/** AT version, code, field … → as the request with this code, which only reads. */
-const handleAt: Handler = (handled, reader) => {
-  handled.readAt(reader.uint());
-  handleRead(handled, reader, reader.uint());
-};
-
-function handleRead(handled: HandledRequest, reader: FrameReader, code: number): void {
+function handleRead(exchange: Exchange, request: ClientRequest, code: number): void {
   const format = requestFormat(code);
   if (format?.scope !== "data" || format.kind.isWrite)
-    throw reader.badField(`a request with code ${code} is not read-only`);
-  handleData(handled, reader, format);
+    throw request.frame.reader.badField(`a request with code ${code} is not read-only`);
+  handleData(exchange, request, format);
 }
 
-/** COMMIT transaction, writes before it? → version. It has ended in any case. */
-const handleCommit: Handler = (handled, reader) => {
+/** COMMIT transaction, afterWrites? → version. The transaction ends even if the commit fails. */
+const handleCommit: Handler = ({ transactions, responder }, request, reader) => {
   const number = reader.uint();
-  handled.afterWrites = reader.uintIfAny();
-  const { transactions, context } = handled;
+  const context = { ...request.context, afterWrites: reader.uintIfAny() };
   const committed = transactions.get(number).execute({ type: "commit" }, context);
-  end(handled, number, Promise.resolve(committed), NUMBER);
+  responder.respondLater(request, transactions.removeAfter(number, committed), NUMBER);
 };
 
-/** PREPARE transaction, id, coordinator → nothing. It has ended in any case, but for a bad id. */
-const handlePrepare: Handler = (handled, reader) => {
+/** PREPARE transaction, id, coordinator → nothing. Only invalid fields leave the transaction open. */
+const handlePrepare: Handler = ({ transactions, responder }, request, reader) => {
   const number = reader.uint();
-  const request = REQUEST_FORMATS.prepare.read(reader);
-  const transaction = handled.transactions.get(number);
-  checkGlobalId(request.globalId);
-  checkPrepareOptions({ coordinator: request.coordinator });
-  const prepared = transaction.execute(request, handled.context);
-  end(handled, number, Promise.resolve(prepared), NOTHING);
+  const data = REQUEST_FORMATS.prepare.read(reader);
+  const transaction = transactions.get(number);
+  checkGlobalId(data.globalId);
+  checkPrepareOptions({ coordinator: data.coordinator });
+  const prepared = transaction.execute(data, request.context);
+  responder.respondLater(request, transactions.removeAfter(number, prepared), NOTHING);
 };
 
-/** The transaction is forgotten when it has ended. */
-function end<T>(
-  handled: HandledRequest,
-  number: number,
-  ended: Promise<T>,
-  writer: AnswerWriter<T>,
-): void {
-  const forget = (): void => handled.transactions.remove(number);
-  ended.then(forget, forget);
-  handled.later(ended, writer);
-}
-
-/** ROLLBACK transaction → nothing. Rolling back what has ended is fine. */
-const handleRollback: Handler = (handled, reader) => {
+/** ROLLBACK transaction → nothing. It also succeeds if the transaction has ended. */
+const handleRollback: Handler = ({ transactions, responder }, request, reader) => {
   const number = reader.uint();
-  const { transactions } = handled;
   const transaction = transactions.find(number);
   transactions.remove(number);
-  if (transaction === undefined) handled.answer(undefined, NOTHING);
-  else handled.later(transaction.rollback(), NOTHING);
+  if (transaction === undefined) responder.respond(request, undefined, NOTHING);
+  else responder.respondLater(request, transaction.rollback(), NOTHING);
 };
 
 /** OPEN_SESSION → session. */
-const handleOpenSession: Handler = (handled) => {
-  handled.later(replicaOf(handled).openSession(), NUMBER);
+const handleOpenSession: Handler = (exchange, request) => {
+  exchange.responder.respondLater(request, replicaOf(exchange).openSession(), NUMBER);
 };
 
 /** OUTCOME session, sequence → version, or 0 if the write had no effect and never will. */
-const handleOutcome: Handler = (handled, reader) => {
+const handleOutcome: Handler = (exchange, request, reader) => {
   const session = reader.uint();
   const write = { session, sequence: reader.uint(), floor: 0, isRepeated: true };
-  handled.later(replicaOf(handled).outcomeOf(write), NUMBER);
+  exchange.responder.respondLater(request, replicaOf(exchange).outcomeOf(write), NUMBER);
 };
 
-function replicaOf({ replica }: HandledRequest): HostedReplica {
-  if (replica !== undefined) return replica;
+function replicaOf({ deps }: Exchange): HostedReplica {
+  if (deps.replica !== undefined) return deps.replica;
   const message =
     "this server does not support numbered writes; send writes without a session and sequence number";
   throw protocolError("PROTOCOL_BAD_REQUEST", message);
 }
 
-/** Requests about the connection and its transactions. All others go by their row of the table. */
+/** HELLO hello → welcome. On an open connection, a HELLO may only renew the login. */
+const handleHello: Handler = ({ deps, responder }, request, reader) => {
+  const welcome = deps.renew(reader.bytes());
+  if (welcome === undefined) {
+    const message = "HELLO must be sent only once, at the start of a connection";
+    throw protocolError("PROTOCOL_BAD_REQUEST", message);
+  }
+  responder.respondLater(request, welcome, WELCOME);
+};
+
+const WELCOME: ResponseWriter<DocumentObject> = {
+  fields: 1,
+  write: (frame, welcome) => frame.message(welcome),
+};
+
+/** The requests that need more than their row of the request table, or have no row. */
 const OWN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
-  [RequestCode.PING, (handled) => handled.answer(undefined, NOTHING)],
+  [RequestCode.HELLO, handleHello],
+  [RequestCode.PING, ({ responder }, request) => responder.respond(request, undefined, NOTHING)],
   [RequestCode.CURSOR_NEXT, handleCursorNext],
   [RequestCode.FOLLOW_NEXT, handleFollowNext],
   [RequestCode.CURSOR_CLOSE, handleCursorClose],
@@ -375,16 +338,11 @@ const OWN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   [RequestCode.AT, handleAt],
 ] as readonly [number, Handler][]);
 
+/** The handlers by request code. Every kind that a `RequestHeader` can have has one. */
 const HANDLERS: readonly (Handler | undefined)[] = Array.from({ length: 128 }, (_, code) => {
   const format = requestFormat(code);
   if (OWN_HANDLERS.has(code) || format === undefined) return OWN_HANDLERS.get(code);
-  return (handled: HandledRequest, reader: FrameReader): void => {
-    if (format.scope === "transaction") handled.enter(reader.uint());
-    handleData(handled, reader, format);
-  };
+  const isInTransaction = format.scope === "transaction";
+  return (exchange: Exchange, request: ClientRequest): void =>
+    handleData(exchange, isInTransaction ? joinTransaction(exchange, request) : request, format);
 });
-
-/** The handler of a request code; `undefined` for HELLO and unknown codes. */
-export function handlerOf(code: number): Handler | undefined {
-  return HANDLERS[code];
-}

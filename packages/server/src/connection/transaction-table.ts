@@ -121,6 +121,14 @@ export class TransactionTable {
     this.#transactions.delete(number);
   }
 
+  /** Forgets a transaction once its commit or prepare has settled. Returns that promise. */
+  removeAfter<T>(number: number, result: T | Promise<T>): Promise<T> {
+    const ended = Promise.resolve(result);
+    const remove = (): void => this.remove(number);
+    ended.then(remove, remove);
+    return ended;
+  }
+
   /** Rolls one back and forgets it, without waiting. A commit or prepare that was already requested goes first. */
   discard(number: number): void {
     const transaction = this.find(number);

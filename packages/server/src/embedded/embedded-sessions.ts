@@ -30,7 +30,7 @@ import {
   appendAndWait,
   encodeBatch,
 } from "@kvs/txn/internal";
-import { shuttingDown } from "../connection/exchange.ts";
+import { shuttingDown } from "../connection/shutdown.ts";
 import { NoEffectWrites } from "../replication/sessions/no-effect-writes.ts";
 import {
   type SessionLog,

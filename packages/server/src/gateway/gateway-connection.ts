@@ -32,7 +32,8 @@ import {
 import { forbidden, loggedOut } from "../access/refusals.ts";
 import { grantsOf, rightsByPlace } from "../accounts/rights.ts";
 import { plainAddress } from "../base/networks.ts";
-import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
+import { FREE_BYTES, overloaded } from "../connection/request-gate.ts";
+import { shuttingDown } from "../connection/shutdown.ts";
 import { longestRequest } from "../connection/frame-reservation.ts";
 import { type DatabaseLease } from "../connection/open-databases.ts";
 import { type Admission } from "../limits/admission.ts";

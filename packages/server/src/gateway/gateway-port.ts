@@ -10,7 +10,7 @@ import {
 } from "@kvs/protocol/internal";
 import { compileFilter, parseFilter } from "@kvs/query/engine";
 import { serverError } from "../base/server-error.ts";
-import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/exchange.ts";
+import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/shutdown.ts";
 import { locationOf } from "../replication/membership/location.ts";
 import { GatewayConnection, type PortDependencies } from "./gateway-connection.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";

@@ -7,7 +7,7 @@ import {
 } from "@kvs/protocol";
 import { isCall } from "../calls/admit.ts";
 import { NODE_CALLS } from "../calls/node-calls.ts";
-import { shuttingDown } from "../connection/exchange.ts";
+import { shuttingDown } from "../connection/shutdown.ts";
 import { ForwardedWrites } from "./forwarded-writes.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { ASK_BACK } from "./gateway-finder.ts";

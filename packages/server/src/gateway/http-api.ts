@@ -38,7 +38,8 @@ import {
   tooLateForHttp,
 } from "@kvs/protocol/internal";
 import { type WebOrigins } from "../base/web-origins.ts";
-import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
+import { FREE_BYTES, overloaded } from "../connection/request-gate.ts";
+import { shuttingDown } from "../connection/shutdown.ts";
 import {
   isBeyondShare,
   longestRequest,

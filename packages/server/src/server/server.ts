@@ -29,7 +29,7 @@ import { type PeerListener } from "../base/peer-listener.ts";
 import { type Service } from "../base/service.ts";
 import { WebOrigins, originIn } from "../base/web-origins.ts";
 import { ClientConnection, type ConnectionHost } from "../connection/client-connection.ts";
-import { CURSOR_PAUSE_MS, DRAIN_POLL_MS, shuttingDown } from "../connection/exchange.ts";
+import { CURSOR_PAUSE_MS, DRAIN_POLL_MS, shuttingDown } from "../connection/shutdown.ts";
 import { OpenDatabases } from "../connection/open-databases.ts";
 import { AnswerFlusher } from "../connection/outbox.ts";
 import { ConsoleSite, isConsoleRequest } from "../gateway/console-site.ts";
