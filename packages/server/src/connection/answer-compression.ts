@@ -10,8 +10,8 @@ import {
 import { type FeedMessage, type FrameWriter, REQUEST_FORMATS } from "@kvs/protocol/internal";
 
 /**
- * The forms of answers that hold keys, values and documents. A form that administration uses too is left out, and so are
- * the steps of a copy, whose pages hold every database and the accounts.
+ * The response formats that hold keys, values and documents. A format that administration also uses
+ * is left out. So are the steps of a copy, whose pages hold every database and the accounts.
  */
 const DATA_ANSWERS: ReadonlySet<object> = (() => {
   const formats = Object.values(REQUEST_FORMATS);
@@ -27,17 +27,17 @@ const NO_RANGES: readonly CompressibleRange[] = [];
 export interface AnswerCompressionOptions {
   readonly method: CompressionMethod;
   readonly frameBytesMax: number;
-  /** The client has sent a bad piece. */
+  /** Called if the client has sent data that cannot be decompressed. */
   readonly failed: (error: KvsError) => void;
 }
 
-/** The compression of one client's connection: each long answer with data, alone. Errors and all others stay plain. */
+/** Compresses each long response with data separately. Errors and other responses stay plain. */
 export class AnswerCompression {
-  /** Stands in for the connection that was given. */
+  /** Wraps the connection that was given. All frames must be sent through it. */
   readonly connection: CompressedConnection;
   readonly #method: CompressionMethod;
   #isOn = false;
-  /** Of the frame that is being written. */
+  /** The byte ranges to compress in the frame that is being written. */
   #ranges: CompressibleRange[] = [];
   /** The frames with ranges that are not sent yet, in order. The outbox bounds them. */
   readonly #unsent: { readonly frame: Uint8Array; readonly ranges: CompressibleRange[] }[] = [];
@@ -54,20 +54,22 @@ export class AnswerCompression {
     });
   }
 
-  /** The server's method, if the client has offered it. */
+  /** Returns the server's method, if the client has offered it. */
   choose(offered: readonly string[] = []): CompressionMethod | undefined {
     return offered.includes(this.#method) ? this.#method : undefined;
   }
 
-  /** Call it when the frame with the welcome is complete: the client reads that one before it knows the method. */
+  /** Call it after flushing the welcome, from which the client first learns the method. */
   begin(): void {
     this.#isOn = true;
     this.connection.begin(this.#method);
   }
 
   /**
-   * @param form Has written the answer that `writer` has just ended, or its items.
-   * @param fed The message for a follower with which that answer ends. It names its own ranges.
+   * Marks what may be compressed in the response that has just been written to the frame.
+   *
+   * @param form The format of the response, or of its items.
+   * @param fed The message of the commit stream that ends the response. It lists its own ranges.
    */
   noteAnswer({ messageFrom, sizeBytes }: FrameWriter, form: object, fed?: FeedMessage): void {
     if (fed?.ranges !== undefined && this.#isOn) {
@@ -78,7 +80,7 @@ export class AnswerCompression {
     if (isLong && this.#isOn && DATA_ANSWERS.has(form)) this.#ranges.push([messageFrom, sizeBytes]);
   }
 
-  /** The answers since the last call are in this frame. */
+  /** Assigns the ranges that were marked since the last call to this finished frame. */
   noteFrame(frame: Uint8Array): void {
     if (this.#ranges.length === 0) return;
     this.#unsent.push({ frame, ranges: this.#ranges });

@@ -1,13 +1,13 @@
 import { NOT_SAMPLED } from "@kvs/env/internal";
 import { type FrameReader, type TraceNotes, readTraceNote } from "@kvs/protocol/internal";
 
-/** What the client of one connection has said about the traces of its requests. */
+/** The trace contexts that a client has sent, in notes ahead of the requests that it samples. */
 export class CallerTraces {
   readonly #notes: TraceNotes = new Map();
-  /** A client that samples has left out the requests that no note names. For any other client, the server samples. */
+  /** `NOT_SAMPLED` if the client does the sampling. Undefined lets the server sample. */
   #withoutNote: string | undefined;
 
-  /** @param isTraced As `Hello.isTraced`. */
+  /** @param isTraced Whether the client's HELLO says that it does the sampling. */
   constructor(isTraced: boolean) {
     this.#withoutNote = isTraced ? NOT_SAMPLED : undefined;
   }
@@ -18,7 +18,7 @@ export class CallerTraces {
     readTraceNote(reader, this.#notes);
   }
 
-  /** `RequestContext.traceparent` for the request with this id, which begins now. */
+  /** Returns `CallerContext.traceparent` for a request that begins now, and forgets its note. */
   take(id: number): string | undefined {
     const traceparent = this.#notes.size === 0 ? undefined : this.#notes.get(id);
     if (traceparent === undefined) return this.#withoutNote;

@@ -11,21 +11,22 @@ import {
 } from "@kvs/protocol/internal";
 
 /**
- * A transaction of a connection: its requests are executed in the order in which they are made, each
- * when the one before it has ended. Other transactions of the connection do not wait for it.
+ * A transaction of a connection, with a queue for its requests. Each request is executed when the
+ * one before it has ended. Other transactions of the connection do not wait for this queue.
  */
 export class ClientTransaction implements Executor {
   #inner: TransactionExecutor;
+  /** The number of calls that are running or queued. */
   #pending = 0;
-  /** Settles with the last of the calls made so far. */
+  /** Resolves when the last call in the queue has ended. It never rejects. */
   #tail: Promise<void> = Promise.resolve();
   #isCommitAsked = false;
   #hasEnded = false;
-  /** The writes with `afterWrites` that have succeeded. */
+  /** The number of writes with `afterWrites` that have succeeded. */
   #writtenCount = 0;
-  /** Why the server rolled it back. */
+  /** Why the server rolled the transaction back. Calls fail with it instead of `TXN_ENDED`. */
   #endedBy: KvsError | undefined;
-  /** Walks that are open. Their clients may never ask for another step, nor close them. */
+  /** The open cursors. They end with the transaction, since the client may never close them. */
   #walks: Set<Batches<unknown>> | undefined;
 
   constructor(inner: TransactionExecutor) {
@@ -33,8 +34,9 @@ export class ClientTransaction implements Executor {
   }
 
   /**
-   * One whose calls wait until it has begun. Only a rollback and the opening of a walk pass the queue, and so meet the
-   * stand-in. If it fails to begin, all calls get that error from the stand-in.
+   * Creates the transaction of a BEGIN_AHEAD, whose calls wait in the queue until it has begun. A
+   * rollback and the opening of a cursor bypass the queue, so a stand-in makes them wait. If the
+   * transaction fails to begin, the stand-in fails all calls with that error.
    */
   static ahead(id: string, beginning: Promise<TransactionExecutor>): ClientTransaction {
     const execute = async (request: DataRequest, context: RequestContext): Promise<unknown> =>
@@ -87,8 +89,9 @@ export class ClientTransaction implements Executor {
   }
 
   /**
-   * Makes the next call wait for what `turn` returns, which is asked when all earlier calls have ended. If that fails,
-   * the transaction is rolled back, and every further call fails with its error: none may go on without this one.
+   * Makes the next call wait for the rate limits. `turn` is called once all earlier calls have
+   * ended. If its promise rejects, the transaction is rolled back, and all further calls fail with
+   * that error, because the transaction must not continue without the refused call.
    */
   pace(turn: () => Promise<void> | undefined): void {
     const stop = (error: unknown): Promise<unknown> => {
@@ -104,7 +107,7 @@ export class ClientTransaction implements Executor {
     if (!isFirst || waiting !== undefined) void this.#enqueue(isFirst ? () => waiting : wait);
   }
 
-  /** Rolls back at once, which fails the waiting calls. A commit or prepare that was already requested goes first. */
+  /** Rolls back at once, which fails the queued calls. A requested commit or prepare goes first. */
   rollback(): Promise<unknown> {
     if (this.#isCommitAsked) return this.#enqueue(() => this.#rollBack());
     this.#closeWalks();
@@ -117,7 +120,7 @@ export class ClientTransaction implements Executor {
     return this.rollback();
   }
 
-  /** The client is gone: rolls back unless a commit or prepare has begun. */
+  /** Rolls back because the client is gone, unless a commit or prepare is already running. */
   abandon(): Promise<unknown> {
     return this.#rollBack();
   }
@@ -126,7 +129,10 @@ export class ClientTransaction implements Executor {
     await this.#inner.execute({ type: "rollback" }, {});
   }
 
-  /** Successes are counted, and not failures: a write may be refused before it reaches its transaction, or never be sent. */
+  /**
+   * Implements `CallerContext.afterWrites`. It counts successes and not failures, because a write
+   * may be refused before it reaches its transaction, or never be sent.
+   */
   async #executeAfter<R extends DataRequest>(
     count: number,
     request: R,
@@ -151,7 +157,7 @@ export class ClientTransaction implements Executor {
     }
   }
 
-  /** Answers synchronously unless the call waits for a page or a lock. No other call is queued. */
+  /** Needs an empty queue. The result is synchronous unless the call waits for a page or a lock. */
   #executeAtOnce<R extends DataRequest>(
     request: R,
     context: RequestContext,
@@ -175,7 +181,7 @@ export class ClientTransaction implements Executor {
     };
   }
 
-  /** A closed walk says that it has no more items, and its client would take a part of the result for all of it. */
+  /** A closed cursor reports its end, so the client would mistake a partial result for the whole. */
   #requireNotEnded(): void {
     if (!this.#hasEnded) return;
     const message = `transaction ${this.id} has ended; start a new transaction`;
@@ -188,12 +194,12 @@ export class ClientTransaction implements Executor {
   #closeWalks(): void {
     this.#hasEnded = true;
     if (this.#walks === undefined) return;
-    for (const walk of this.#walks) walk.close().catch(() => undefined); // a step under way reports its own failure
+    for (const walk of this.#walks) walk.close().catch(() => undefined); // a running step reports its own failure
     this.#walks = undefined;
   }
 
   #enqueue<T>(call: () => T | Promise<T>): Promise<T> {
-    const isFirst = this.#pending === 0; // then locks are asked for in the order of the requests
+    const isFirst = this.#pending === 0; // it runs at once, to request its locks in arrival order
     this.#pending++;
     const result = isFirst ? this.#perform(call) : this.#tail.then(() => this.#perform(call));
     const end = (): void => void this.#pending--;
@@ -210,7 +216,7 @@ export class ClientTransaction implements Executor {
   }
 }
 
-/** Lets a long write take several turns. The transaction's queue keeps the order, so the connection need not wait. */
+/** A transaction's `hold`. Its queue keeps the order, so the connection need not wait. */
 function holdNothing(): () => void {
   return () => undefined;
 }

@@ -10,22 +10,22 @@ import { MESSAGE_BYTES, STEPS_AHEAD } from "../follow/stream-messages.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 
 /**
- * A cursor that is idle for this long may have been abandoned. It is closed if its connection needs its place or its memory, so that
- * abandoned cursors do not lock the connection out for their whole lifetime.
+ * A cursor that is idle for this long may have been abandoned. It is closed if its connection needs
+ * its slot or its memory, so that abandoned cursors do not block new queries until they expire.
  */
 const ABANDONED_MS = 60_000;
-/** A full table that has taken a cursor within this time is busy with a burst of queries, which will make room by themselves. */
+/** A full table whose newest cursor is younger than this has a burst of queries, which end soon. */
 const BURST_MS = 1000;
 
-/** What a cursor walks over, and how its items are written. */
+/** The result that a cursor reads, and how its items are written. */
 export interface CursorSource {
   readonly batches: Batches<never>;
   readonly format: ItemWriter;
   /** The transaction in whose queue its steps wait. */
   readonly transaction?: ClientTransaction | undefined;
-  /** Whether the store keeps its whole log while the cursor is open, as for a copy. It then expires after `ABANDONED_MS`. */
+  /** Whether the store keeps its log for the cursor, which then expires after `ABANDONED_MS`. */
   readonly holdsLog?: boolean;
-  /** Whether it feeds a follower, which asks for its steps ahead. */
+  /** Whether the cursor sends the commit stream, whose reader pipelines its requests. */
   readonly isFeed?: boolean;
   readonly charge?: CursorCharge | undefined;
 }
@@ -36,28 +36,27 @@ export interface CursorStep extends Batch<never> {
 
 interface OpenCursor {
   readonly source: CursorSource;
-  /** Whether a step is under way. */
+  /** Whether a step is running. */
   isBusy: boolean;
   /** Whether its first step has ended. Most queries end with that step. */
   hasBegun: boolean;
   lastUsedMs: number;
-  /** The steps that a follower has asked for ahead: how many are open, and the last of them. */
+  /** The pipelined steps of a feed that have not ended: their number, and the last of them. */
   queue?: { count: number; last: Promise<unknown> };
 }
 
 export interface CursorTableOptions {
   readonly cursorsMax: number;
-  /** Counted from the end of the last step. */
+  /** How long a cursor stays open after the end of its last step. */
   readonly idleMs: number;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly newCharge?: () => CursorCharge | undefined;
 }
 
 /**
- * The open cursors of one connection. Ids are 1, 2, 3 …, and never used again.
- *
- * A cursor is removed when it reaches its end, fails, is closed, or stays idle for too long. A later step fails with
- * `CURSOR_EXPIRED`.
+ * The open cursors of one connection. Ids count from 1, and none is used twice. A *step* reads the
+ * next batch of a cursor's items. A cursor is removed when it reaches its end, fails, is closed, or
+ * stays idle for too long. A later step fails with `CURSOR_EXPIRED`.
  */
 export class CursorTable {
   readonly #options: CursorTableOptions;
@@ -73,13 +72,13 @@ export class CursorTable {
     return this.#cursors.size;
   }
 
-  /** Whether any cursor was stepped since that time. */
+  /** Whether any cursor is running a step, or has been used since that time. */
   isReadSince(sinceMs: number): boolean {
     return [...this.#cursors.values()].some((each) => each.isBusy || each.lastUsedMs >= sinceMs);
   }
 
   /**
-   * Makes room for one more, if need be by closing the one that was abandoned first. Call it before the source is made.
+   * Frees a slot if necessary, by closing an abandoned cursor. Call it before executing the query.
    *
    * @throws {KvsError} `TOO_MANY_CURSORS`.
    */
@@ -98,7 +97,7 @@ export class CursorTable {
     );
   }
 
-  /** Closes the cursor that was abandoned first, of those that make room. Returns whether there was one. */
+  /** Closes the longest-abandoned cursor that frees what is needed. False if there is none. */
   #closeAbandoned(nowMs: number, needed: "place" | "memory"): boolean {
     const [oldest] = [...this.#cursors]
       .filter(([, { source }]) => needed === "place" || source.charge !== undefined)
@@ -108,12 +107,12 @@ export class CursorTable {
     return oldest !== undefined;
   }
 
-  /** For the source of a new cursor. It holds nothing before the first step. */
+  /** Creates the memory charge of a new cursor, which is empty until the first step. */
   newCharge(): CursorCharge | undefined {
     return this.#options.newCharge?.();
   }
 
-  /** Counts what a cursor keeps for its next step. @throws {KvsError} `MEMORY_LIMIT` unless abandoned cursors make room. */
+  /** Charges a cursor's memory. Beyond the share, it closes abandoned cursors, or throws. */
   #hold(charge: CursorCharge, heldBytes: number): void {
     charge.hold(heldBytes);
     for (let refusal; (refusal = charge.refusal()) !== undefined;) {
@@ -131,9 +130,10 @@ export class CursorTable {
   }
 
   /**
-   * Makes a step of a cursor, and closes it after the last one or a failure.
+   * Reads the next batch of a cursor, and closes the cursor after its last batch or a failure.
    *
-   * @throws {KvsError} `CURSOR_EXPIRED`; `MEMORY_LIMIT` beyond the share of its owner; `PROTOCOL_BAD_REQUEST` if a step of it is under way.
+   * @throws {KvsError} `CURSOR_EXPIRED`; `MEMORY_LIMIT` beyond the share of the cursor's owner;
+   *   `PROTOCOL_BAD_REQUEST` if another step of the cursor is running.
    */
   async step(id: number, bounds: StepBounds): Promise<CursorStep> {
     const cursor = this.#cursors.get(id);
@@ -164,7 +164,7 @@ export class CursorTable {
     }
   }
 
-  /** As `step`, of a feed, after the steps that were queued before. @throws {KvsError} `PROTOCOL_BAD_REQUEST` beyond `STEPS_AHEAD`. */
+  /** Runs a feed's step after its earlier ones. At most `STEPS_AHEAD` may be queued or running. */
   queueStep(id: number): Promise<CursorStep> {
     const cursor = this.#cursors.get(id);
     if (cursor === undefined) throw expired(id);
@@ -186,10 +186,10 @@ export class CursorTable {
     if (cursor === undefined) return;
     this.#cursors.delete(id);
     cursor.source.charge?.release();
-    cursor.source.batches.close().catch(() => undefined); // a step under way reports its own failure
+    cursor.source.batches.close().catch(() => undefined); // a running step reports its own failure
   }
 
-  /** Closes those that nobody stepped for the idle time. Returns how many. */
+  /** Closes the cursors that have been idle for too long, and returns their number. */
   expire(nowMs: number): number {
     let count = 0;
     for (const [id, cursor] of this.#cursors) {

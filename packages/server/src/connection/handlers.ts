@@ -1,7 +1,7 @@
 /**
- * The handlers of requests. Each reads its request's remaining fields, calls the executor, and gives
- * the result to the `Responder`. A put, like most requests, needs only `handleData` and `execute`.
- * The comments of the others show "CODE fields → fields of the response".
+ * The handlers of requests. Each reads its request's remaining fields, calls the executor, and
+ * gives the result to the `Responder`. A put, like most requests, needs only `handleData` and
+ * `execute`. The comments of the others show "CODE fields → fields of the response".
  *
  * A handler may throw only while its request has had no effect. No callback that outlasts a handler
  * refers to the `ClientRequest`, which would keep the whole frame in memory.
@@ -265,7 +265,7 @@ const handleCommit: Handler = ({ transactions, responder }, request, reader) => 
   responder.respondLater(request, transactions.removeAfter(number, committed), NUMBER);
 };
 
-/** PREPARE transaction, id, coordinator → nothing. Only invalid fields leave the transaction open. */
+/** PREPARE transaction, id, coordinator → nothing. The transaction ends unless a field is bad. */
 const handlePrepare: Handler = ({ transactions, responder }, request, reader) => {
   const number = reader.uint();
   const data = REQUEST_FORMATS.prepare.read(reader);

@@ -3,7 +3,7 @@ import { type RequestKind } from "@kvs/protocol/internal";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { type FrameReservation } from "./frame-reservation.ts";
 
-/** Requests in the order in which they began. A map would give each a hash, and be rebuilt all the time. */
+/** A linked list of requests, oldest first. A Set would hash each one, and rehash constantly. */
 export class InFlightList {
   size = 0;
   #first: InFlight | undefined;
@@ -36,22 +36,23 @@ export class InFlightList {
   }
 }
 
-/** A request that waits for the database. */
+/** A request that has begun, and whose result is still awaited. */
 export interface InFlight {
   readonly id: number;
   readonly kind: RequestKind;
-  /** Its number, if it is a numbered write that is neither urgent nor in a transaction; else 0. */
+  /** The sequence number of a write that the `WriteFence` orders, and 0 for other requests. */
   readonly sequence: number;
   readonly bytes: number;
   readonly arrivedMs: number;
+  /** When the client's timeout ends. A write may be stopped earlier (write-margin.ts). */
   readonly deadlineMs: number;
   /** The transaction to roll back at the request's deadline. */
   readonly transaction: ClientTransaction | undefined;
-  /** The memory of the long frame that carried it. */
+  /** The memory of the request's frame, if that is long. It is held until the request ends. */
   readonly reservation: FrameReservation | undefined;
-  /** Ends the work for an answer that nobody waits for. */
+  /** Stops the work, once nobody waits for the response. */
   readonly cancel: (() => void) | undefined;
-  /** Whether it was answered at its deadline. Its late result is then dropped. */
+  /** Whether the client was sent a timeout error. The late result is then dropped. */
   isAnswered: boolean;
   /** Its neighbours in `InFlightList`. */
   before: InFlight | undefined;

@@ -62,7 +62,7 @@ export class Responder {
   readonly #postponed: PostponedRead[] = [];
   #isRereading = false;
   #isAbandoned = false;
-  /** By request code: the requests of the current slice, and those that had their result at once. */
+  /** By request code: the requests of the current slice, and those with an immediate result. */
   readonly #begunCounts: number[] = NO_COUNTS.slice();
   readonly #immediateCounts: number[] = NO_COUNTS.slice();
 

@@ -13,7 +13,7 @@ export interface TransactionTableOptions {
   readonly transactionsMax: number;
   /** The longest idle timeout that a client may ask for. */
   readonly timeoutMsMax: number;
-  /** As `Welcome.transactionPrefix`. */
+  /** The start of the ids of transactions that begin ahead. Without it, none may. */
   readonly prefix?: string | undefined;
 }
 
@@ -24,18 +24,19 @@ export interface BegunTransaction {
 }
 
 /**
- * The transactions of one connection. Numbers are 1, 2, 3 …, or follow from the client's serials. They are never used again.
- *
- * A transaction that ended by a timeout or a conflict stays until its slot is needed, so that a late call learns why.
+ * The transactions of one connection, by number. BEGIN counts from 1, and BEGIN_AHEAD adds the
+ * client's serial to `AHEAD_NUMBERS_FROM`. No number is used twice. A transaction that a timeout or
+ * a conflict has ended stays until its slot is needed, so that a late call learns the reason.
  */
 export class TransactionTable {
   readonly #options: TransactionTableOptions;
   readonly #transactions = new FreshMap<number, ClientTransaction>();
+  /** The number of `begin` calls that hold a slot, but are not in the map yet. */
   #beginning = 0;
   #lastNumber = 0;
   #lastSerial = 0;
   #isOver = false;
-  /** Set for the rest of a turn in which the table was full of open transactions, so that a burst of begins scans it once. */
+  /** Cached for the rest of a turn, so that a burst of begins scans a full table only once. */
   #fullError: KvsError | undefined;
 
   constructor(options: TransactionTableOptions) {
@@ -49,7 +50,7 @@ export class TransactionTable {
     return count;
   }
 
-  /** Whether others wait for a lock of any of them. */
+  /** Whether others wait for a lock that any of these transactions holds. */
   get isAwaited(): boolean {
     for (const transaction of this.#transactions.values()) if (transaction.isAwaited) return true;
     return false;
@@ -72,7 +73,7 @@ export class TransactionTable {
     }
   }
 
-  /** As `begin`, but the transaction takes requests at once. They wait in its queue. */
+  /** As `begin`, but requests may use the transaction at once. They wait in its queue. */
   async beginAhead(
     database: DatabaseExecutor,
     options: TransactionOptions,
@@ -107,16 +108,16 @@ export class TransactionTable {
     return this.#transactions.get(number);
   }
 
-  /** @throws {KvsError} `TXN_ENDED` if there is none with this number. */
+  /** @throws {KvsError} `TXN_ENDED` if there is no transaction with this number. */
   get(number: number): ClientTransaction {
     const transaction = this.#transactions.get(number);
     if (transaction !== undefined) return transaction;
-    // The code is one of @kvs/txn, of which a server knows nothing.
+    // The code belongs to @kvs/txn, so `protocolError` cannot make this error.
     const message = `transaction ${number} of this connection has ended or was never started; start a new transaction`;
     throw new KvsError("TXN_ENDED", message, { outcome: "none", details: { number } });
   }
 
-  /** Forgets one that its client has ended. */
+  /** Forgets a transaction, without ending it. */
   remove(number: number): void {
     this.#transactions.delete(number);
   }
@@ -129,28 +130,28 @@ export class TransactionTable {
     return ended;
   }
 
-  /** Rolls one back and forgets it, without waiting. A commit or prepare that was already requested goes first. */
+  /** Forgets a transaction, and starts `ClientTransaction.rollback` without waiting for it. */
   discard(number: number): void {
     const transaction = this.find(number);
     this.remove(number);
-    transaction?.rollback().catch(() => undefined); // what failed has ended, too
+    transaction?.rollback().catch(() => undefined); // it ends even if the rollback fails
   }
 
   /**
-   * Rolls back all transactions whose commit was not requested, and refuses new ones.
+   * Rolls back all transactions whose commit was not requested, and those that begin later.
    *
    * @param reason The error for calls in flight.
    */
   drain(reason: KvsError): void {
     this.#isOver = true;
     for (const transaction of this.#transactions.values()) {
-      transaction.abort(reason).catch(() => undefined); // what failed has ended, too
+      transaction.abort(reason).catch(() => undefined); // it ends even if the rollback fails
     }
   }
 
   /**
-   * The connection is gone: rolls back all transactions that are not committing now. Queued calls are dropped, above
-   * all a prepare, because the client would never learn of it.
+   * Rolls back all transactions that are not committing now, because the connection has ended.
+   * Queued calls fail. That matters most for a prepare, of which the client would never learn.
    */
   abandon(): void {
     this.#isOver = true;

@@ -1,13 +1,13 @@
 import { isKvsError } from "@kvs/env";
 import { type FrameReader, NO_REQUEST, RequestCode, requestFormat } from "@kvs/protocol/internal";
 
-/** Urgent requests that keep their order: those of the transaction with this number, or all others. */
+/** Urgent requests that keep their order: those of one transaction, by number, or the rest. */
 export type Lane = number | "control";
 
 /** The collection in which clients store leases. Clients rely on its name. */
 const LEASES = "_kvs.leases";
 
-/** Health checks, login renewals, workers' heartbeats, and what a transaction needs beside its own requests. */
+/** Health checks, login renewals, workers' heartbeats, and a transaction's session and cursors. */
 const CONTROL_CODES: ReadonlySet<number> = new Set([
   RequestCode.HELLO,
   RequestCode.PING,
@@ -18,7 +18,7 @@ const CONTROL_CODES: ReadonlySet<number> = new Set([
   RequestCode.CLAIM_JOBS,
 ]);
 
-/** The writes of documents. All of them are urgent in `LEASES`, so that they keep their order there. */
+/** Every write of documents is urgent in `LEASES`, so that the writes there keep their order. */
 const DOCUMENT_WRITES: ReadonlySet<number> = new Set([
   RequestCode.INSERT,
   RequestCode.UPDATE,
@@ -30,8 +30,8 @@ const DOCUMENT_WRITES: ReadonlySet<number> = new Set([
 const NUMBER_FIELDS = 4;
 
 /**
- * The lane in which the reader's current request may overtake others on a full connection, or
- * `undefined` if it must wait. It consumes fields of the request.
+ * Returns the lane in which the reader's current request may overtake others on a full connection,
+ * or `undefined` if it must wait. It consumes fields of the request.
  */
 export function urgentLaneOf(reader: FrameReader): Lane | undefined {
   if (reader.id === NO_REQUEST) return undefined;
@@ -42,7 +42,7 @@ export function urgentLaneOf(reader: FrameReader): Lane | undefined {
     return isOfLease || CONTROL_CODES.has(code) ? "control" : undefined;
   } catch (error) {
     if (!isKvsError(error)) throw error;
-    return undefined; // a malformed request is refused in its turn
+    return undefined; // a malformed request is refused when the inbox reaches it
   }
 }
 

@@ -32,21 +32,21 @@ import { ClientConnection } from "./client-connection.ts";
 import { OpenDatabases } from "./open-databases.ts";
 import { AnswerFlusher } from "./outbox.ts";
 
-/** Documents of one insertion: what clients send at once. */
+/** The documents in one insert, which is as many as clients send at once. */
 const DOCUMENTS = 256;
-/** Writes and reads of keys in one frame. */
+/** The number of puts, or of gets, in one frame. */
 const KEYS = 32;
-/** Rounds at most: by then the compiler has seen enough of each path. */
+/** After this many rounds, the JIT compiler has seen enough of each path. */
 const ROUNDS_MAX = 20;
 
 /**
- * Runs common requests through a connection, so that the first clients meet compiled code. Otherwise their first
- * batches cost four times as much, in one turn each.
+ * Runs common requests through a connection, so that the first clients find optimized code.
+ * Otherwise their first batches cost four times as much, and each blocks a turn for that long.
  *
- * @param databases Scratch databases: what is written stays in them. They are not closed.
- * @param limitMs How long it may take; it ends with the round that reaches this.
- * @param isWanted Asked before each round.
- * @returns The rounds made.
+ * @param databases Scratch databases. The warm-up leaves its data in them, and does not close them.
+ * @param limitMs No round starts after this time.
+ * @param isWanted Called before each round. The warm-up ends when it returns false.
+ * @returns The number of rounds that were run.
  */
 export async function warmUp(
   environment: Environment,
@@ -92,7 +92,7 @@ export async function warmUp(
 
 type Request = readonly [code: RequestCode, ...fields: readonly DocumentValue[]];
 
-/** Frames of requests as clients send them, one after the other. */
+/** Returns the frames of one round, each as a list of requests. */
 function requestsOfRound(round: number): readonly (readonly Request[])[] {
   const documents = Array.from({ length: DOCUMENTS }, (_, at) => sampleDocument(round, at));
   const keys = Array.from({ length: KEYS }, (_, at) => encodeKey(["warm-up", round, at]));
@@ -114,7 +114,7 @@ function requestsOfRound(round: number): readonly (readonly Request[])[] {
   ];
 }
 
-/** Compiled code is thrown away at the first kind of value that it has not seen, so these vary. */
+/** The documents vary, because V8 deoptimizes code at the first new type of value. */
 function sampleDocument(round: number, at: number): DocumentObject {
   const _id = `${round}:${at}`;
   if (at % 4 === 3) return { name: "Zürich – 東京".repeat(at % 16), note: "", _id };
@@ -184,7 +184,7 @@ class InnerClient implements Connection {
     this.#resolveIfDone();
   }
 
-  /** If a turn's time runs out at a frame's last request, the server answers it while it still holds the frame. */
+  /** A server whose turn ends at a frame's last request responds while it still holds the frame. */
   #resolveIfDone(): void {
     if (this.#unanswered === 0 && !this.#isPaused) this.#answered?.resolve();
   }

@@ -1,5 +1,6 @@
+/** Every write stops this share of its timeout early, but by at most `maxMs`. */
 const MARGIN = { share: 0.1, maxMs: 1000 } as const;
-/** A quarter of a core needs about this long to fail this many waiting writes. */
+/** The extra margin for a backlog: a quarter of a core fails this many writes in this time. */
 const BACKLOG_MARGIN = { requests: 512, ms: 400, maxShare: 0.4 } as const;
 
 /**
@@ -8,14 +9,14 @@ const BACKLOG_MARGIN = { requests: 512, ms: 400, maxShare: 0.4 } as const;
  * first, unless the backlog moves fast enough for the write to finish.
  */
 export class WriteMargin {
-  /** The most requests in flight since about when the current request arrived, and when that was. */
+  /** The peak of the requests in flight since about when the latest one arrived, and its time. */
   #peakCount = 0;
   #peakMs = 0;
   /** When the backlog began, and how many writes have succeeded since. */
   #backlogSinceMs = 0;
   #successCount = 0;
 
-  /** Call it when a request begins in the order of arrival. */
+  /** Call it when a request begins, unless the request is urgent. */
   noteBegin(inFlightCount: number, arrivedMs: number, nowMs: number): void {
     const hasShrunk = inFlightCount < this.#peakCount;
     // A queued write must not get more time just because the writes before it were stopped.
