@@ -27,8 +27,8 @@ export const mutants = [
     id: "server.transactions-survive",
     breaks: "a connection that ends leaves its transactions open",
     file: "packages/server/src/connection/transaction-table.ts",
-    find: "abandon(): void {\n    this.#isOver = true;",
-    replace: "abandon(): void {\n    this.#isOver = true;\n    return;",
+    find: "abandon(): void {\n    this.#isClosed = true;",
+    replace: "abandon(): void {\n    this.#isClosed = true;\n    return;",
     tests: {
       "packages/server/test/transactions.test.ts":
         "a connection that is lost rolls its transactions back at once",

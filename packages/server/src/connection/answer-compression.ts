@@ -69,12 +69,12 @@ export class AnswerCompression {
    * Marks what may be compressed in the response that has just been written to the frame.
    *
    * @param form The format of the response, or of its items.
-   * @param fed The message of the commit stream that ends the response. It lists its own ranges.
+   * @param feed The message of the commit stream that ends the response. It lists its own ranges.
    */
-  noteAnswer({ messageFrom, sizeBytes }: FrameWriter, form: object, fed?: FeedMessage): void {
-    if (fed?.ranges !== undefined && this.#isOn) {
-      const at = sizeBytes - fed.bytes.length;
-      for (const [from, to] of fed.ranges) this.#ranges.push([at + from, at + to]);
+  noteAnswer({ messageFrom, sizeBytes }: FrameWriter, form: object, feed?: FeedMessage): void {
+    if (feed?.ranges !== undefined && this.#isOn) {
+      const at = sizeBytes - feed.bytes.length;
+      for (const [from, to] of feed.ranges) this.#ranges.push([at + from, at + to]);
     }
     const isLong = sizeBytes - messageFrom >= COMPRESSED_BYTES_MIN;
     if (isLong && this.#isOn && DATA_ANSWERS.has(form)) this.#ranges.push([messageFrom, sizeBytes]);

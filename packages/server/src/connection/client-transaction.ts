@@ -17,17 +17,17 @@ import {
 export class ClientTransaction implements Executor {
   #inner: TransactionExecutor;
   /** The number of calls that are running or queued. */
-  #pending = 0;
+  #pendingCount = 0;
   /** Resolves when the last call in the queue has ended. It never rejects. */
   #tail: Promise<void> = Promise.resolve();
-  #isCommitAsked = false;
+  #isCommitRequested = false;
   #hasEnded = false;
   /** The number of writes with `afterWrites` that have succeeded. */
   #writtenCount = 0;
   /** Why the server rolled the transaction back. Calls fail with it instead of `TXN_ENDED`. */
   #endedBy: KvsError | undefined;
   /** The open cursors. They end with the transaction, since the client may never close them. */
-  #walks: Set<Batches<unknown>> | undefined;
+  #cursors: Set<Batches<unknown>> | undefined;
 
   constructor(inner: TransactionExecutor) {
     this.#inner = inner;
@@ -57,7 +57,7 @@ export class ClientTransaction implements Executor {
 
   /** Whether none of its calls is running or queued. */
   get isIdle(): boolean {
-    return this.#pending === 0;
+    return this.#pendingCount === 0;
   }
 
   /** Whether others wait for its locks. */
@@ -67,50 +67,50 @@ export class ClientTransaction implements Executor {
 
   execute<R extends DataRequest>(
     request: R,
-    asked: RequestContext,
+    given: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { type } = request;
-    const context = { ...asked, transaction: this.id, hold: holdNothing, afterWrites: undefined };
-    const { afterWrites } = asked;
+    const context = { ...given, transaction: this.id, hold: holdNothing, afterWrites: undefined };
+    const { afterWrites } = given;
     if (REQUEST_FORMATS[type].answer.type === "batches") {
-      return this.#walk(request, context) as AnswerTo<R>;
+      return this.#openCursor(request, context) as AnswerTo<R>;
     }
     if (afterWrites !== undefined) {
-      if (type === "commit") this.#isCommitAsked = true;
+      if (type === "commit") this.#isCommitRequested = true;
       return this.#enqueue(() => this.#executeAfter(afterWrites, request, context));
     }
-    const isOfKey = type === "get" || type === "put";
-    if (isOfKey && this.#pending === 0) return this.#executeAtOnce(request, context);
+    const isGetOrPut = type === "get" || type === "put";
+    if (isGetOrPut && this.#pendingCount === 0) return this.#executeAtOnce(request, context);
     if (type !== "commit" && type !== "prepare") {
       return this.#enqueue(() => this.#inner.execute(request, context));
     }
-    this.#isCommitAsked = true;
+    this.#isCommitRequested = true;
     return this.#enqueue(() => this.#end(request, context));
   }
 
   /**
-   * Makes the next call wait for the rate limits. `turn` is called once all earlier calls have
-   * ended. If its promise rejects, the transaction is rolled back, and all further calls fail with
+   * Makes the next call wait for the rate limits. `waitForRate` is called once all earlier calls
+   * have ended. If it rejects, the transaction is rolled back, and all further calls fail with
    * that error, because the transaction must not continue without the refused call.
    */
-  pace(turn: () => Promise<void> | undefined): void {
+  pace(waitForRate: () => Promise<void> | undefined): void {
     const stop = (error: unknown): Promise<unknown> => {
       if (!isKvsError(error)) throw error;
       if (this.isOpen) this.#endedBy = error;
-      this.#closeWalks();
+      this.#markEnded();
       return this.#rollBack().catch(() => undefined); // before a commit that is queued
     };
     const wait = (): Promise<unknown> | undefined =>
-      this.isOpen ? turn()?.catch(stop) : undefined;
-    const isFirst = this.#pending === 0;
+      this.isOpen ? waitForRate()?.catch(stop) : undefined;
+    const isFirst = this.#pendingCount === 0;
     const waiting = isFirst ? wait() : undefined;
     if (!isFirst || waiting !== undefined) void this.#enqueue(isFirst ? () => waiting : wait);
   }
 
   /** Rolls back at once, which fails the queued calls. A requested commit or prepare goes first. */
   rollback(): Promise<unknown> {
-    if (this.#isCommitAsked) return this.#enqueue(() => this.#rollBack());
-    this.#closeWalks();
+    if (this.#isCommitRequested) return this.#enqueue(() => this.#rollBack());
+    this.#markEnded();
     return this.#rollBack();
   }
 
@@ -139,7 +139,7 @@ export class ClientTransaction implements Executor {
     context: RequestContext,
   ): Promise<AnswerTo<R>> {
     if (count !== this.#writtenCount) {
-      this.#closeWalks();
+      this.#markEnded();
       await this.#rollBack();
       this.#requireNotEnded();
     }
@@ -153,7 +153,7 @@ export class ClientTransaction implements Executor {
     try {
       return await this.#inner.execute(request, context);
     } finally {
-      this.#closeWalks();
+      this.#markEnded();
     }
   }
 
@@ -166,16 +166,16 @@ export class ClientTransaction implements Executor {
     return found instanceof Promise ? this.#enqueue(() => found) : found;
   }
 
-  #walk(request: DataRequest, context: RequestContext): Batches<unknown> {
+  #openCursor(request: DataRequest, context: RequestContext): Batches<unknown> {
     const batches = new OpenBatches(this.#inner.execute(request, context) as Batches<unknown>);
-    (this.#walks ??= new Set()).add(batches);
+    (this.#cursors ??= new Set()).add(batches);
     return {
       next: (itemsMax, bytesMax) =>
         this.#enqueue(() =>
           batches.next(itemsMax, bytesMax).finally(() => this.#requireNotEnded()),
         ),
       close: () => {
-        this.#walks?.delete(batches);
+        this.#cursors?.delete(batches);
         return batches.close();
       },
     };
@@ -191,18 +191,18 @@ export class ClientTransaction implements Executor {
     });
   }
 
-  #closeWalks(): void {
+  #markEnded(): void {
     this.#hasEnded = true;
-    if (this.#walks === undefined) return;
-    for (const walk of this.#walks) walk.close().catch(() => undefined); // a running step reports its own failure
-    this.#walks = undefined;
+    if (this.#cursors === undefined) return;
+    for (const cursor of this.#cursors) cursor.close().catch(() => undefined); // a running step reports its own failure
+    this.#cursors = undefined;
   }
 
   #enqueue<T>(call: () => T | Promise<T>): Promise<T> {
-    const isFirst = this.#pending === 0; // it runs at once, to request its locks in arrival order
-    this.#pending++;
+    const isFirst = this.#pendingCount === 0; // it runs at once, so locks keep the arrival order
+    this.#pendingCount++;
     const result = isFirst ? this.#perform(call) : this.#tail.then(() => this.#perform(call));
-    const end = (): void => void this.#pending--;
+    const end = (): void => void this.#pendingCount--;
     this.#tail = result.then(end, end);
     return result;
   }

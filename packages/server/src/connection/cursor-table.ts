@@ -85,7 +85,7 @@ export class CursorTable {
   makeRoom(nowMs: number): void {
     const { cursorsMax } = this.#options;
     if (this.#cursors.size < cursorsMax) return;
-    if (this.#closeAbandoned(nowMs, "place")) return;
+    if (this.#closeAbandoned(nowMs, "slot")) return;
     const isBurst =
       nowMs - this.#lastOpenedMs < BURST_MS ||
       [...this.#cursors.values()].some(({ hasBegun }) => !hasBegun);
@@ -98,9 +98,9 @@ export class CursorTable {
   }
 
   /** Closes the longest-abandoned cursor that frees what is needed. False if there is none. */
-  #closeAbandoned(nowMs: number, needed: "place" | "memory"): boolean {
+  #closeAbandoned(nowMs: number, needed: "slot" | "memory"): boolean {
     const [oldest] = [...this.#cursors]
-      .filter(([, { source }]) => needed === "place" || source.charge !== undefined)
+      .filter(([, { source }]) => needed === "slot" || source.charge !== undefined)
       .filter(([, { isBusy, lastUsedMs }]) => !isBusy && nowMs - lastUsedMs >= ABANDONED_MS)
       .toSorted(([, left], [, right]) => left.lastUsedMs - right.lastUsedMs);
     if (oldest !== undefined) this.close(oldest[0]);
@@ -113,7 +113,7 @@ export class CursorTable {
   }
 
   /** Charges a cursor's memory. Beyond the share, it closes abandoned cursors, or throws. */
-  #hold(charge: CursorCharge, heldBytes: number): void {
+  #chargeMemory(charge: CursorCharge, heldBytes: number): void {
     charge.hold(heldBytes);
     for (let refusal; (refusal = charge.refusal()) !== undefined;) {
       if (!this.#closeAbandoned(this.#options.clock.monotonicMs(), "memory")) throw refusal;
@@ -137,7 +137,7 @@ export class CursorTable {
    */
   async step(id: number, bounds: StepBounds): Promise<CursorStep> {
     const cursor = this.#cursors.get(id);
-    if (cursor === undefined) throw expired(id);
+    if (cursor === undefined) throw expiredError(id);
     if (cursor.isBusy) {
       const message = `cursor ${id} received a request while its previous request was still running`;
       throw protocolError("PROTOCOL_BAD_REQUEST", message, { details: { cursor: id } });
@@ -148,11 +148,11 @@ export class CursorTable {
       const waiting = bounds.pace?.(transaction);
       if (waiting !== undefined) {
         await waiting;
-        if (!this.#cursors.has(id)) throw expired(id);
+        if (!this.#cursors.has(id)) throw expiredError(id);
       }
       const { items, isEnd, heldBytes = 0 } = await batches.next(bounds.itemsMax, bounds.bytesMax);
       if (isEnd) this.close(id);
-      else if (charge !== undefined) this.#hold(charge, heldBytes);
+      else if (charge !== undefined) this.#chargeMemory(charge, heldBytes);
       return { items, isEnd, format };
     } catch (error) {
       this.close(id);
@@ -167,7 +167,7 @@ export class CursorTable {
   /** Runs a feed's step after its earlier ones. At most `STEPS_AHEAD` may be queued or running. */
   queueStep(id: number): Promise<CursorStep> {
     const cursor = this.#cursors.get(id);
-    if (cursor === undefined) throw expired(id);
+    if (cursor === undefined) throw expiredError(id);
     const queue = (cursor.queue ??= { count: 0, last: Promise.resolve() });
     if (cursor.source.isFeed !== true || queue.count >= STEPS_AHEAD) {
       const message = `only a FOLLOW cursor accepts pipelined requests, and at most ${STEPS_AHEAD} at a time`;
@@ -221,7 +221,7 @@ export interface StepBounds {
  */
 export type Pace = (transaction: ClientTransaction | undefined) => Promise<void> | undefined;
 
-function expired(id: number): Error {
+function expiredError(id: number): Error {
   return protocolError(
     "CURSOR_EXPIRED",
     `cursor ${id} is not open: it was closed, or was idle for too long; run the query again`,

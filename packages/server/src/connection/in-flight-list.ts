@@ -10,7 +10,7 @@ export class InFlightList {
   #last: InFlight | undefined;
 
   add(request: InFlight): void {
-    request.before = this.#last;
+    request.previous = this.#last;
     if (this.#last === undefined) this.#first = request;
     else this.#last.next = request;
     this.#last = request;
@@ -18,13 +18,13 @@ export class InFlightList {
   }
 
   delete(request: InFlight): void {
-    const { before, next } = request;
-    assert(before !== undefined || this.#first === request, "a request leaves once");
-    if (before === undefined) this.#first = next;
-    else before.next = next;
-    if (next === undefined) this.#last = before;
-    else next.before = before;
-    request.before = undefined;
+    const { previous, next } = request;
+    assert(previous !== undefined || this.#first === request, "a request leaves once");
+    if (previous === undefined) this.#first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    request.previous = undefined;
     request.next = undefined;
     this.size--;
   }
@@ -53,8 +53,8 @@ export interface InFlight {
   /** Stops the work, once nobody waits for the response. */
   readonly cancel: (() => void) | undefined;
   /** Whether the client was sent a timeout error. The late result is then dropped. */
-  isAnswered: boolean;
+  isTimedOut: boolean;
   /** Its neighbours in `InFlightList`. */
-  before: InFlight | undefined;
+  previous: InFlight | undefined;
   next: InFlight | undefined;
 }

@@ -164,7 +164,7 @@ export class RequestGate {
     if (!isLate && ((admission.hasCapacity && !isShed) || FREES_CAPACITY.has(kind.code))) return;
     if (ENDS_TRANSACTION.has(kind.code)) this.#transactions.discard(frame.reader.uint());
     if (!isLate) throw overloaded(admission);
-    if (sequence !== 0) this.fence.expired(header.write!, frame.arrivedMs + header.timeoutMs);
+    if (sequence !== 0) this.fence.noteExpired(header.write!, frame.arrivedMs + header.timeoutMs);
     throw (this.#lateError ??= timeoutError("none"));
   }
 

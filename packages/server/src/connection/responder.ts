@@ -151,7 +151,7 @@ export class Responder {
 
   /** Responds with an error. `sequence` is `ClientRequest.sequence`. */
   refuse(id: number, error: KvsError, sequence = 0): void {
-    if (sequence !== 0) this.#gate.fence.refused(sequence, error);
+    if (sequence !== 0) this.#gate.fence.noteRefusal(sequence, error);
     this.#deps.metrics.error(error.code);
     writeError(this.#deps.outbox.writer(), id, error);
   }
@@ -169,8 +169,8 @@ export class Responder {
       transaction: request.transaction,
       reservation: frame.reservation?.hold(),
       cancel,
-      isAnswered: false,
-      before: undefined,
+      isTimedOut: false,
+      previous: undefined,
       next: undefined,
     };
     this.#gate.enter(inFlight);
@@ -188,7 +188,7 @@ export class Responder {
   #succeed<T>(request: InFlight, value: T, writer: ResponseWriter<T>): void {
     this.#leave(request);
     if (isAutocommitWrite(request.kind)) this.#gate.margin.noteSuccess();
-    if (!request.isAnswered) {
+    if (!request.isTimedOut) {
       try {
         this.#write(request.id, request.kind, value, writer);
       } catch (error) {
@@ -208,7 +208,7 @@ export class Responder {
       return;
     }
     const known = toKvsError(error, request.kind.isWrite ? "unknown" : "none");
-    if (!request.isAnswered) this.refuse(request.id, known, request.sequence);
+    if (!request.isTimedOut) this.refuse(request.id, known, request.sequence);
     this.#deps.settled();
   }
 
@@ -251,7 +251,7 @@ export class Responder {
     try {
       await this.#deps.budget.wait();
       // A synchronous result is a view of a page, so it must be written before any `await`.
-      const found = request.isAnswered ? undefined : reread();
+      const found = request.isTimedOut ? undefined : reread();
       const value: unknown = found instanceof Promise ? await found : found;
       this.#isRereading = false;
       this.#succeed(request, value, writer);
@@ -266,8 +266,8 @@ export class Responder {
   /** Responds with `DEADLINE_EXCEEDED` to the requests in flight whose client has timed out. */
   failExpired(nowMs: number): void {
     for (const request of this.#gate.inFlight.toArray()) {
-      if (request.isAnswered || nowMs < request.deadlineMs) continue;
-      request.isAnswered = true;
+      if (request.isTimedOut || nowMs < request.deadlineMs) continue;
+      request.isTimedOut = true;
       this.refuse(request.id, timeoutError(request.kind.isWrite ? "unknown" : "none"));
       request.cancel?.();
       // The client could no longer know what the transaction has written.

@@ -32,10 +32,10 @@ export class TransactionTable {
   readonly #options: TransactionTableOptions;
   readonly #transactions = new FreshMap<number, ClientTransaction>();
   /** The number of `begin` calls that hold a slot, but are not in the map yet. */
-  #beginning = 0;
+  #beginningCount = 0;
   #lastNumber = 0;
   #lastSerial = 0;
-  #isOver = false;
+  #isClosed = false;
   /** Cached for the rest of a turn, so that a burst of begins scans a full table only once. */
   #fullError: KvsError | undefined;
 
@@ -45,7 +45,7 @@ export class TransactionTable {
 
   /** The number of transactions that hold resources or may still take some. */
   get openCount(): number {
-    let count = this.#beginning;
+    let count = this.#beginningCount;
     for (const transaction of this.#transactions.values()) if (transaction.isOpen) count++;
     return count;
   }
@@ -59,17 +59,17 @@ export class TransactionTable {
   /** @throws {KvsError} `TOO_MANY_TRANSACTIONS` (retryable), and as `Database.begin`. */
   async begin(database: DatabaseExecutor, options: TransactionOptions): Promise<BegunTransaction> {
     this.#ensureCapacity();
-    this.#beginning++;
+    this.#beginningCount++;
     try {
       const transaction = new ClientTransaction(
         await database.begin({ ...options, timeoutMs: this.#timeoutOf(options) }),
       );
-      if (this.#isOver) await transaction.rollback();
+      if (this.#isClosed) await transaction.rollback();
       const number = ++this.#lastNumber;
       this.#transactions.set(number, transaction);
       return { number, id: transaction.id };
     } finally {
-      this.#beginning--;
+      this.#beginningCount--;
     }
   }
 
@@ -90,7 +90,7 @@ export class TransactionTable {
     const [number, id] = [AHEAD_NUMBERS_FROM + serial, `${prefix}${serial}`];
     const beginning = database.begin({ ...options, id, timeoutMs: this.#timeoutOf(options) });
     this.#transactions.set(number, ClientTransaction.ahead(id, beginning));
-    if (this.#isOver) this.discard(number);
+    if (this.#isClosed) this.discard(number);
     try {
       await beginning;
     } catch (error) {
@@ -143,7 +143,7 @@ export class TransactionTable {
    * @param reason The error for calls in flight.
    */
   drain(reason: KvsError): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     for (const transaction of this.#transactions.values()) {
       transaction.abort(reason).catch(() => undefined); // it ends even if the rollback fails
     }
@@ -154,7 +154,7 @@ export class TransactionTable {
    * Queued calls fail. That matters most for a prepare, of which the client would never learn.
    */
   abandon(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     for (const transaction of this.#transactions.values()) {
       transaction.abandon().catch(() => undefined);
     }
@@ -162,12 +162,12 @@ export class TransactionTable {
 
   #ensureCapacity(): void {
     const { transactionsMax, clock } = this.#options;
-    if (this.#transactions.size + this.#beginning < transactionsMax) return;
+    if (this.#transactions.size + this.#beginningCount < transactionsMax) return;
     if (this.#fullError !== undefined) throw this.#fullError;
     for (const [number, { isOpen }] of this.#transactions) {
       if (!isOpen) this.#transactions.delete(number);
     }
-    if (this.#transactions.size + this.#beginning < transactionsMax) return;
+    if (this.#transactions.size + this.#beginningCount < transactionsMax) return;
     this.#fullError = protocolError(
       "TOO_MANY_TRANSACTIONS",
       `this connection has reached its limit of ${transactionsMax} open ` +

@@ -37,9 +37,9 @@ export function urgentLaneOf(reader: FrameReader): Lane | undefined {
   if (reader.id === NO_REQUEST) return undefined;
   try {
     const code = readInnerCode(reader);
-    if (isOfTransaction(code)) return reader.uint();
-    const isOfLease = DOCUMENT_WRITES.has(code) && reader.text() === LEASES;
-    return isOfLease || CONTROL_CODES.has(code) ? "control" : undefined;
+    if (belongsToTransaction(code)) return reader.uint();
+    const isLeaseWrite = DOCUMENT_WRITES.has(code) && reader.text() === LEASES;
+    return isLeaseWrite || CONTROL_CODES.has(code) ? "control" : undefined;
   } catch (error) {
     if (!isKvsError(error)) throw error;
     return undefined; // a malformed request is refused when the inbox reaches it
@@ -53,7 +53,7 @@ function readInnerCode(reader: FrameReader): number {
   return reader.uint();
 }
 
-function isOfTransaction(code: number): boolean {
+function belongsToTransaction(code: number): boolean {
   if (code === RequestCode.WITHIN || code === RequestCode.AT_COMMIT) return true;
   return requestFormat(code)?.scope === "transaction";
 }

@@ -22,7 +22,7 @@ export class WriteFence {
   #expired: { readonly write: NumberedWrite; readonly deadlineMs: number }[] = [];
 
   /** Notes an expired write. If its error is lost, the client retries it until `deadlineMs`. */
-  expired(write: NumberedWrite, deadlineMs: number): void {
+  noteExpired(write: NumberedWrite, deadlineMs: number): void {
     this.#expired.push({ write, deadlineMs });
   }
 
@@ -43,7 +43,7 @@ export class WriteFence {
   }
 
   /** Notes that a write has failed, and closes the fence if the client will retry the write. */
-  refused(sequence: number, error: KvsError): void {
+  noteRefusal(sequence: number, error: KvsError): void {
     if (error.outcome !== "none" || !FENCING_CODES.has(error.code)) return;
     const isOpen = this.#refusal === undefined;
     this.#lowest = isOpen ? sequence : Math.min(this.#lowest, sequence);
