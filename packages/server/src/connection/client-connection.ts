@@ -1,5 +1,7 @@
 /**
- * One connection of a client, from its first frame to its end.
+ * One connection of a client, from its first frame to its end. This class handles the handshake,
+ * the memory of long frames and the timeouts. Requests take the path `#receive` → `#accept` →
+ * `Inbox` → `Exchange`, and exchange.ts tells the rest.
  *
  *     ┌──(challenge)───┐
  *     ▼                │
@@ -7,14 +9,14 @@
  *     └────────(no HELLO, or a bad one)──────────────────────────────▲    ▲
  *                            (the connection closes, at any moment) ──────┘
  *
- * 1. Frames wait in the inbox. The connection is paused while the inbox has no room, the client does not read its
- *    answers, or the database is being opened.
+ * 1. Frames wait in the inbox. The socket is not read while the inbox has no room, the client does
+ *    not read its responses, or the database is being opened.
  * 2. No request of a frame is executed unless the whole frame is well-formed.
- * 3. Before a long frame is read, it reserves memory for itself and its requests. While it waits, the connection holds
- *    no other memory, except for its inbox. If others wait for locks of its transactions, the frame
- *    is read beyond the budget, because they may be the ones that hold the memory.
+ * 3. Before a long frame is read, it reserves memory for itself and its requests. While it waits,
+ *    the connection holds no other memory, except for its inbox. If other callers wait for locks of
+ *    its transactions, the frame is read beyond the budget, because they may hold the memory.
  * 4. The database is released when the connection is closed and no request is in flight.
- * 5. Before its login a client opens no database, and none of its long frames is read.
+ * 5. Until a client has logged in, no database is opened and no long frame is read for it.
  */
 import { type DocumentObject, encodeUtf8, toHex } from "@kvs/codec/internal";
 import {
@@ -78,18 +80,18 @@ export interface ConnectionHost {
   readonly nodeId: string;
   readonly cluster: NodeRole;
   readonly logins: Logins;
-  /** Absent where no client connects. */
+  /** Absent during the warm-up, which checks no rights. */
   readonly access?: Pick<Access, "admit" | "replicaFor">;
-  /** From the wire inwards. */
+  /** In the order in which a request passes them. */
   readonly guards: readonly (Guard | undefined)[];
   readonly limits: ServerLimits;
-  /** Absent: nothing is compressed. */
+  /** Absent if the server compresses nothing. */
   readonly compression?: CompressionMethod | undefined;
   readonly databases: OpenDatabases;
   readonly admission: Admission;
   /** Absent where callers have no limits. */
   readonly limiter?: Limiter;
-  /** Absent where what cursors hold is not counted. */
+  /** Absent where the memory of cursors is not counted. */
   readonly idleCursors?: IdleCursors;
   readonly operations: OperationRegistry;
   readonly metrics: ServerMetrics;
@@ -98,7 +100,7 @@ export interface ConnectionHost {
   readonly isClosing: () => boolean;
   /** Finds another connection by its id. */
   readonly find: (connectionId: string) => ClientConnection | undefined;
-  /** The connection is over, and holds nothing any more. */
+  /** Called once, when a connection has closed and has released everything. */
   readonly over: (client: ClientConnection) => void;
   readonly crash: (error: unknown) => void;
 }
@@ -107,7 +109,7 @@ const HELLO = requestKind(RequestCode.HELLO)!;
 
 /** A partial frame counts as stalled after this time without new bytes. */
 const PART_MS = 2000;
-/** One request of a longer frame can take milliseconds. */
+/** In a longer frame, a single request can take milliseconds. */
 const TIMED_FRAME_BYTES: number = 16 << 10;
 
 export class ClientConnection extends ManyFields {
@@ -120,25 +122,27 @@ export class ClientConnection extends ManyFields {
   readonly #connectedMs: number;
   #state: "hello" | "opening" | "open" | "ending" | "closed" = "hello";
   #exchange: Exchange | undefined;
+  /** Keeps the database open. It has nothing to do with the leases of `db.lease`. */
   #lease: DatabaseLease | undefined;
-  /** What guards release when the connection is over. */
+  /** The callbacks of `Caller.onEnd`, which run when the connection is released. */
   readonly #releases: (() => void)[] = [];
   readonly #inbox: Inbox;
   /** Whether the client resends refused writes in their order. */
   #repeatsInOrder = false;
   /** The reservations of long frames that are still arriving, in order. */
   readonly #reservations: FrameReservation[] = [];
-  /** The number of long frames that wait for memory. `#waiting` cancels their wait. */
+  /** The number of long frames that wait for memory. */
   #awaitedFrames = 0;
-  /** Whether the newest frame came slowly, and waits for the rest of its memory. */
+  /** Whether the newest frame arrived slowly, and waits for the rest of its memory. */
   #isMemoryMissing = false;
+  /** Cancels the waits for memory. On an open connection, their frames then exceed the budget. */
   #waiting = new CancelSource();
   #isPaused = false;
-  /** Whether `#continue` is about to be called. */
+  /** Whether a call of `#continue` is scheduled. No request begins before that call. */
   #isContinuing = false;
   #isOver = false;
   #lastHeardMs: number;
-  /** Bytes that had come with the last whole frame, and at the last sweep. */
+  /** The socket's `receivedBytes` after the last whole frame, and at the last sweep. */
   #frameEndBytes = 0;
   #sweptBytes = 0;
   /** When a sweep last saw new bytes of an incomplete frame. */
@@ -146,7 +150,7 @@ export class ClientConnection extends ManyFields {
   /** When a long frame last made enough progress, and the bytes received by then. */
   #progressMs = 0;
   #progressBytes = 0;
-  /** When the server hung up. */
+  /** When the server started to close the connection. */
   #endedMs = 0;
 
   constructor(host: ConnectionHost, accepted: Connection) {
@@ -194,12 +198,12 @@ export class ClientConnection extends ManyFields {
     return this.#exchange?.cursors.count ?? 0;
   }
 
-  /** Whether the client has stepped a cursor since that time. */
+  /** Whether the client has read from a cursor since that time. */
   isReadSince(sinceMs: number): boolean {
     return this.#state === "open" && this.#exchange!.cursors.isReadSince(sinceMs);
   }
 
-  /** Whether a long frame holds memory that will be freed once the client finishes what it has begun. */
+  /** Whether a long frame holds memory that will be freed once its requests have ended. */
   get hasLongFrame(): boolean {
     const isHeld = this.#inbox.hasLongFrame && !this.#outbox.isBlocked && !this.#isMemoryMissing;
     if (isHeld || this.#reservations.length > 0) return true;
@@ -211,7 +215,7 @@ export class ClientConnection extends ManyFields {
     return this.#exchange?.transactions.openCount ?? 0;
   }
 
-  /** Tells the client to go elsewhere, and rolls back its transactions. */
+  /** Tells the client to use another node, and rolls back its transactions. */
   drain(): void {
     this.#exchange?.transactions.drain(shuttingDown());
     if (this.#state === "open") writeGoodbye(this.#outbox.writer(), shuttingDown());
@@ -232,8 +236,8 @@ export class ClientConnection extends ManyFields {
   }
 
   /**
-   * Whether the server is silent because a frame waits for memory or is still arriving. A client cannot tell that from
-   * a dead connection; if it reconnected, it would send the same load again.
+   * Whether the server is silent because a frame is queued, waits for memory or is still arriving.
+   * A client cannot tell that from a dead connection, and would reconnect and resend its load.
    */
   get isHolding(): boolean {
     if (this.#awaitedFrames > 0) return true;
@@ -241,17 +245,17 @@ export class ClientConnection extends ManyFields {
     return partMs < PART_MS || (!this.#inbox.isEmpty && !this.#outbox.isBlocked);
   }
 
-  /** Whether answers are still being compressed. Closing the listener would drop them. */
+  /** Whether responses are still being compressed. Closing the listener would drop them. */
   get isCompressing(): boolean {
     return this.#outbox.compression?.connection.isCompressing === true;
   }
 
-  /** The client has abandoned this connection: its cursors and transactions end at once. */
+  /** Closes the socket without a goodbye, which ends its cursors and transactions at once. */
   discard(): void {
     this.#connection.close("discard");
   }
 
-  /** Ends what has waited for too long. Called a few times a second. */
+  /** Enforces the timeouts of the connection and its requests. Called a few times a second. */
   sweep(nowMs: number): void {
     const { limits, metrics } = this.#host;
     const { receivedBytes = 0 } = this.#connection;
@@ -282,7 +286,7 @@ export class ClientConnection extends ManyFields {
     this.#continue();
   }
 
-  /** Goes on with what has waited for other connections of its owner to read their answers. */
+  /** Retries the requests that were held back because their owner had too many unread responses. */
   #retryShare(): void {
     if (!this.#outbox.wasBeyondShare || this.#state !== "open") return;
     this.#outbox.wasBeyondShare = false;
@@ -295,11 +299,11 @@ export class ClientConnection extends ManyFields {
     this.#exchange!.sweep(nowMs);
     this.#reservations[0]?.yieldIfSlow(nowMs);
     if (this.#awaitedFrames > 0 && this.#exchange!.transactions.isAwaited) {
-      const waiting = this.#waiting; // the holder of the memory may wait for a lock of these transactions
+      const waiting = this.#waiting; // invariant 3
       this.#waiting = new CancelSource();
       waiting.cancel();
     }
-    const isReading = this.#awaitedFrames > 0 || this.#reservations.length > 0; // heartbeats come after the long frame
+    const isReading = this.#awaitedFrames > 0 || this.#reservations.length > 0; // heartbeats queue behind the frame
     const isIdle = this.inFlightCount === 0 && !this.#isPaused && this.#inbox.isEmpty && !isReading;
     const expiry = this.#login.expiry();
     if (expiry !== undefined) this.#hangUp(expiry);
@@ -310,11 +314,12 @@ export class ClientConnection extends ManyFields {
     }
   }
 
-  /** Whether the client has yet to log in, and must. */
+  /** Whether the client must log in, and has not done so yet. */
   get #isStranger(): boolean {
     return !this.#login.isProven && this.#host.logins.isNeeded;
   }
 
+  /** Called before a long frame is read. Reading waits for the returned promise. */
   #announced(frameBytes: number): Promise<void> | undefined {
     if (!this.#isStranger) {
       return this.#host.environment.memory === undefined ? undefined : this.#reserve(frameBytes);
@@ -328,7 +333,6 @@ export class ClientConnection extends ManyFields {
     return never(); // nothing of it is read
   }
 
-  /** Takes memory for a long frame that is about to be read. */
   #reserve(frameBytes: number): Promise<void> | undefined {
     const memory = this.#host.environment.memory!;
     if (this.#state === "ending" || this.#state === "closed") return undefined;
@@ -344,9 +348,9 @@ export class ClientConnection extends ManyFields {
   }
 
   /**
-   * Takes memory as soon as it is available, or beyond the budget if others wait for this connection's locks.
+   * Reserves memory as soon as it is available, or beyond the budget as invariant 3 allows.
    *
-   * @returns A promise only if it has to wait. That gives `undefined` if the connection has closed first.
+   * @returns A promise only if it must wait. Its result is undefined if the connection closes.
    */
   #takeMemory(bytes: number, owner?: string): Reservation | Promise<Reservation | undefined> {
     const memory = this.#host.environment.memory!;
@@ -409,7 +413,7 @@ export class ClientConnection extends ManyFields {
     this.#partCameMs = -Infinity;
     metrics.framesReceived.add();
     metrics.bytesReceived.add(bytes.length);
-    // The budget counts from its first use, which would be after the check of the frame and its first request.
+    // Starts the turn's budget, which would otherwise miss the frame's check and first request.
     if (bytes.length > TIMED_FRAME_BYTES) this.#host.budget.isSpent();
     try {
       const expiry = this.#login.expiry();
@@ -425,7 +429,7 @@ export class ClientConnection extends ManyFields {
     }
   }
 
-  /** Continues with the inbox if possible, then pauses or resumes reading. */
+  /** Begins the queued requests that may begin, and then pauses or resumes reading the socket. */
   #proceed(): void {
     const exchange = this.#exchange;
     if (this.#state === "open" && !this.#isContinuing) {
@@ -444,7 +448,7 @@ export class ClientConnection extends ManyFields {
     else this.#connection.resume();
   }
 
-  /** @throws {KvsError} if the first message is not a good HELLO. */
+  /** @throws {KvsError} if the first message is not a valid HELLO. */
   #greet(reader: FrameReader, frameBytes: number): void {
     if (!reader.next() || reader.code !== RequestCode.HELLO || frameBytes > HELLO_BYTES_MAX) {
       const message = `a connection must start with a HELLO, in a frame of at most ${HELLO_BYTES_MAX} bytes`;
@@ -452,7 +456,7 @@ export class ClientConnection extends ManyFields {
     }
     const { id } = reader;
     this.#host.metrics.requests(HELLO, 1);
-    reader.uint(); // how long the client waits: longer than the handshake may take here
+    reader.uint(); // the client's timeout; the server has its own for the handshake
     const hello = readHello(reader.bytes());
     const version = chooseVersion(hello);
     for (const dead of hello.replaces ?? []) this.#host.find(dead)?.discard();
@@ -495,7 +499,7 @@ export class ClientConnection extends ManyFields {
     frame.end();
   }
 
-  /** Answers a HELLO on an open connection; `undefined` unless it has credentials. */
+  /** Renews the login with a later HELLO. Returns undefined if the HELLO has no credentials. */
   #renew(bytes: Uint8Array): Promise<DocumentObject> | undefined {
     const hello = readHello(bytes);
     if (hello.credentials === undefined) return undefined;
@@ -510,7 +514,7 @@ export class ClientConnection extends ManyFields {
     });
   }
 
-  /** @throws {KvsError} what the database or a guard refuses the caller with. */
+  /** Opens the database behind its guards, and sends the welcome. Throws if either refuses. */
   async #open(id: number, hello: Hello, principal: Principal, welcome: Welcome): Promise<void> {
     const { database: name, takesNotes, suspects = [] } = hello;
     const { databases, environment, admission, metrics, limits } = this.#host;
@@ -577,7 +581,10 @@ export class ClientConnection extends ManyFields {
     this.#proceed();
   }
 
-  /** Other callers see ids, so the connection's secret is hashed. A program that replaces `begin` makes ids of its own. */
+  /**
+   * Other callers can see the ids of transactions, so the connection's secret is hashed. There is
+   * no prefix if the program has replaced `begin`, which then makes its own ids.
+   */
   #transactionPrefix({ database }: DatabaseLease): string | undefined {
     if (database.begin !== ExecutorDatabase.prototype.begin) return undefined;
     const hash = this.#host.environment.hashes?.sha256(encodeUtf8(this.connectionId));
@@ -615,7 +622,7 @@ export class ClientConnection extends ManyFields {
   #hangUp(error: KvsError): void {
     const { environment, metrics } = this.#host;
     metrics.refusedConnections.add();
-    // Refused logins have a line of their own, of which strangers can cause only so many.
+    // A stranger must not flood the log. Refused logins have their own, rate-limited line.
     const level = this.#isStranger ? "debug" : "info";
     environment.trace.event(level, "server.session", "the server is closing a connection", {
       connection: this.#connection.id,
@@ -637,7 +644,7 @@ export class ClientConnection extends ManyFields {
   #settled(isOneOfMany = false): void {
     if (this.#state === "closed") this.#release();
     else if (!this.#inbox.isEmpty) this.#continue();
-    // No other answer is under way, and the end of the turn would come after a poll and Raft's next step.
+    // Nothing else is in flight, so the response need not wait for an I/O poll and a Raft step.
     else if (this.#host.admission.requests === 0 && !isOneOfMany) this.#outbox.flush();
   }
 
@@ -647,7 +654,7 @@ export class ClientConnection extends ManyFields {
     this.#continue();
   }
 
-  /** Goes on outside of `#receive`: a frame that turns out to be bad ends the connection here too. */
+  /** Calls `#proceed` outside of `#receive`, where a bad frame must also end the connection. */
   #continue(): void {
     try {
       this.#proceed();
@@ -672,7 +679,7 @@ export class ClientConnection extends ManyFields {
     this.#release();
   }
 
-  /** Gives the database back once nobody uses it any more. */
+  /** Releases the database and the guards, once the connection is closed and no request is left. */
   #release(): void {
     if (this.#state !== "closed" || this.inFlightCount > 0 || this.#isOver) return;
     this.#isOver = true;
@@ -682,7 +689,7 @@ export class ClientConnection extends ManyFields {
   }
 }
 
-/** A new one each time: a shared promise would keep all who ever waited for it, and their sockets. */
+/** A promise that never settles. A shared one would keep every waiter and its socket in memory. */
 function never(): Promise<void> {
   return new Promise(() => undefined);
 }
@@ -691,14 +698,14 @@ function tooSilent(what: string, ms: number): KvsError {
   return protocolError("DEADLINE_EXCEEDED", `${what} for ${ms} ms; reconnect`);
 }
 
-/** What a welcome tells of the node's site, so that a client never takes a standby for the primary. */
+/** The welcome's facts about the node, so that no client mistakes a standby for the primary. */
 function siteOf(status: ClusterStatus): Partial<Welcome> {
   const { isStandby, timelineStart, members, clusterId, isStandalone } = status;
   if (isStandby !== true) return { timelineStart, clusterId, isStandalone };
   return { isStandby, timelineStart, standbyNodes: members.map(({ address }) => address) };
 }
 
-/** A visitor is refused a session, and a client would ask for one again until its write times out. */
+/** A visitor may not open a session, and its client would retry that until the write times out. */
 function offersSessions(replica: object | undefined, { type }: Principal): boolean {
   return replica !== undefined && type !== "visitor";
 }
