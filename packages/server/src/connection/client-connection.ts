@@ -101,7 +101,7 @@ export interface ConnectionHost {
   /** Finds another connection by its id. */
   readonly find: (connectionId: string) => ClientConnection | undefined;
   /** Called once, when a connection has closed and has released everything. */
-  readonly over: (client: ClientConnection) => void;
+  readonly onReleased: (client: ClientConnection) => void;
   readonly crash: (error: unknown) => void;
 }
 
@@ -122,8 +122,7 @@ export class ClientConnection extends ManyFields {
   readonly #connectedMs: number;
   #state: "hello" | "opening" | "open" | "ending" | "closed" = "hello";
   #exchange: Exchange | undefined;
-  /** Keeps the database open. It has nothing to do with the leases of `db.lease`. */
-  #lease: DatabaseLease | undefined;
+  #databaseLease: DatabaseLease | undefined;
   /** The callbacks of `Caller.onEnd`, which run when the connection is released. */
   readonly #releases: (() => void)[] = [];
   readonly #inbox: Inbox;
@@ -136,11 +135,11 @@ export class ClientConnection extends ManyFields {
   /** Whether the newest frame arrived slowly, and waits for the rest of its memory. */
   #isMemoryMissing = false;
   /** Cancels the waits for memory. On an open connection, their frames then exceed the budget. */
-  #waiting = new CancelSource();
+  #memoryWaits = new CancelSource();
   #isPaused = false;
   /** Whether a call of `#continue` is scheduled. No request begins before that call. */
   #isContinuing = false;
-  #isOver = false;
+  #isReleased = false;
   #lastHeardMs: number;
   /** The socket's `receivedBytes` after the last whole frame, and at the last sweep. */
   #frameEndBytes = 0;
@@ -271,7 +270,7 @@ export class ClientConnection extends ManyFields {
       this.#connection.close("discard");
     } else if (this.#state === "hello" && nowMs - this.#connectedMs >= limits.handshakeTimeoutMs) {
       metrics.silentConnections++;
-      this.#hangUp(tooSilent("no HELLO", limits.handshakeTimeoutMs));
+      this.#hangUp(silenceError("no HELLO", limits.handshakeTimeoutMs));
     } else if (this.#state === "open") this.#sweepOpen(nowMs, silentMs);
     this.#retryShare();
     if (this.#state === "open") this.#sweepInbox(nowMs);
@@ -299,18 +298,18 @@ export class ClientConnection extends ManyFields {
     this.#exchange!.sweep(nowMs);
     this.#reservations[0]?.yieldIfSlow(nowMs);
     if (this.#awaitedFrames > 0 && this.#exchange!.transactions.isAwaited) {
-      const waiting = this.#waiting; // invariant 3
-      this.#waiting = new CancelSource();
+      const waiting = this.#memoryWaits; // invariant 3
+      this.#memoryWaits = new CancelSource();
       waiting.cancel();
     }
     const isReading = this.#awaitedFrames > 0 || this.#reservations.length > 0; // heartbeats queue behind the frame
     const isIdle = this.inFlightCount === 0 && !this.#isPaused && this.#inbox.isEmpty && !isReading;
     const expiry = this.#login.expiry();
     if (expiry !== undefined) this.#hangUp(expiry);
-    else if (this.#isHalfSent(nowMs)) {
-      this.#hangUp(tooSilent("the rest of the client's message was delayed", frameTimeoutMs));
+    else if (this.#isFrameStalled(nowMs)) {
+      this.#hangUp(silenceError("the rest of the client's message was delayed", frameTimeoutMs));
     } else if (isIdle && silentMs >= idleTimeoutMs) {
-      this.#hangUp(tooSilent("no frame or heartbeat was received", idleTimeoutMs));
+      this.#hangUp(silenceError("no frame or heartbeat was received", idleTimeoutMs));
     }
   }
 
@@ -330,7 +329,7 @@ export class ClientConnection extends ManyFields {
         "a large frame must not be sent before the handshake is complete",
       ),
     );
-    return never(); // nothing of it is read
+    return neverSettle(); // nothing of it is read
   }
 
   #reserve(frameBytes: number): Promise<void> | undefined {
@@ -338,12 +337,12 @@ export class ClientConnection extends ManyFields {
     if (this.#state === "ending" || this.#state === "closed") return undefined;
     if (frameBytes > memory.limitBytes) {
       this.#hangUp(tooLong(frameBytes, memory));
-      return never(); // nothing of it is read
+      return neverSettle(); // nothing of it is read
     }
     const owner = this.#outbox.owner?.name;
     const taken = this.#takeMemory(reservedBytesFor(frameBytes, memory), owner);
-    if (taken instanceof Promise) return taken.then((each) => this.#expect(frameBytes, each));
-    this.#expect(frameBytes, taken);
+    if (taken instanceof Promise) return taken.then((each) => this.#expectFrame(frameBytes, each));
+    this.#expectFrame(frameBytes, taken);
     return undefined;
   }
 
@@ -361,12 +360,12 @@ export class ClientConnection extends ManyFields {
     this.#awaitedFrames++;
     this.#host.metrics.framesAwaited.add();
     return memory
-      .take(bytes, this.#waiting.signal, owner)
+      .take(bytes, this.#memoryWaits.signal, owner)
       .catch(() => (this.#state === "closed" ? undefined : memory.charge(bytes, owner)))
       .finally(() => this.#awaitedFrames--);
   }
 
-  #expect(frameBytes: number, taken: Reservation | undefined): void {
+  #expectFrame(frameBytes: number, taken: Reservation | undefined): void {
     if (taken === undefined || this.#state === "closed") return taken?.release();
     const { memory, clock } = this.#host.environment;
     const nowMs = clock.monotonicMs();
@@ -390,7 +389,7 @@ export class ClientConnection extends ManyFields {
   }
 
   /** Whether the client holds a reservation for a frame that makes almost no progress. */
-  #isHalfSent(nowMs: number): boolean {
+  #isFrameStalled(nowMs: number): boolean {
     const { receivedBytes = 0 } = this.#connection;
     const isMoving = receivedBytes - this.#progressBytes >= LONG_FRAME_BYTES;
     if (this.#reservations.length === 0 || this.#isPaused || this.#awaitedFrames > 0 || isMoving) {
@@ -419,7 +418,7 @@ export class ClientConnection extends ManyFields {
       const expiry = this.#login.expiry();
       if (expiry !== undefined) throw expiry;
       const reader = new FrameReader(bytes);
-      if (this.#state === "hello") this.#greet(reader, bytes.length);
+      if (this.#state === "hello") this.#readHello(reader, bytes.length);
       this.#inbox.add(bytes, { reader, arrivedMs: this.#lastHeardMs, reservation });
       if (reservation !== undefined) this.#completeReservation(reservation);
       this.#proceed();
@@ -449,7 +448,7 @@ export class ClientConnection extends ManyFields {
   }
 
   /** @throws {KvsError} if the first message is not a valid HELLO. */
-  #greet(reader: FrameReader, frameBytes: number): void {
+  #readHello(reader: FrameReader, frameBytes: number): void {
     if (!reader.next() || reader.code !== RequestCode.HELLO || frameBytes > HELLO_BYTES_MAX) {
       const message = `a connection must start with a HELLO, in a frame of at most ${HELLO_BYTES_MAX} bytes`;
       throw protocolError("PROTOCOL_HANDSHAKE", message);
@@ -462,10 +461,10 @@ export class ClientConnection extends ManyFields {
     for (const dead of hello.replaces ?? []) this.#host.find(dead)?.discard();
     if (this.#host.isClosing()) throw shuttingDown();
     this.#state = "opening";
-    void this.#admit(id, hello, version);
+    void this.#logIn(id, hello, version);
   }
 
-  async #admit(id: number, hello: Hello, version: number): Promise<void> {
+  async #logIn(id: number, hello: Hello, version: number): Promise<void> {
     const { nodeId } = this.#host;
     try {
       const step = this.#login.step(hello);
@@ -527,7 +526,7 @@ export class ClientConnection extends ManyFields {
       lease.release();
       return;
     }
-    this.#lease = lease;
+    this.#databaseLease = lease;
     this.#host.operations.connect(caller);
     const { cluster, guards, access } = this.#host;
     const { replica: own } = lease.database;
@@ -607,7 +606,7 @@ export class ClientConnection extends ManyFields {
       origin: { protocol: "kvs", port: this.#connection.remote.port },
       end: (error) => this.end(error),
       discard: () => this.discard(),
-      onEnd: (release) => (this.#isOver ? release() : void this.#releases.push(release)),
+      onEnd: (release) => (this.#isReleased ? release() : void this.#releases.push(release)),
     };
   }
 
@@ -669,7 +668,7 @@ export class ClientConnection extends ManyFields {
     this.#login.close();
     this.#inbox.clear();
     for (const reservation of this.#reservations.splice(0)) reservation.release();
-    this.#waiting.cancel();
+    this.#memoryWaits.cancel();
     this.#outbox.close();
     this.#exchange?.abandon();
     this.#host.environment.trace.event("debug", "server.session", "a connection was closed", {
@@ -681,20 +680,20 @@ export class ClientConnection extends ManyFields {
 
   /** Releases the database and the guards, once the connection is closed and no request is left. */
   #release(): void {
-    if (this.#state !== "closed" || this.inFlightCount > 0 || this.#isOver) return;
-    this.#isOver = true;
-    this.#lease?.release();
+    if (this.#state !== "closed" || this.inFlightCount > 0 || this.#isReleased) return;
+    this.#isReleased = true;
+    this.#databaseLease?.release();
     for (const release of this.#releases.splice(0)) release();
-    this.#host.over(this);
+    this.#host.onReleased(this);
   }
 }
 
 /** A promise that never settles. A shared one would keep every waiter and its socket in memory. */
-function never(): Promise<void> {
+function neverSettle(): Promise<void> {
   return new Promise(() => undefined);
 }
 
-function tooSilent(what: string, ms: number): KvsError {
+function silenceError(what: string, ms: number): KvsError {
   return protocolError("DEADLINE_EXCEEDED", `${what} for ${ms} ms; reconnect`);
 }
 

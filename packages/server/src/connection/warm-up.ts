@@ -74,7 +74,7 @@ export async function warmUp(
       budget: TurnBudget.of(clock),
       isClosing: () => false,
       find: () => undefined,
-      over: () => undefined,
+      onReleased: () => undefined,
       crash: (error) => client.fail(error),
     },
     client,

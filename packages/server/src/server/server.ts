@@ -229,7 +229,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       budget: TurnBudget.of(environment.clock),
       isClosing: () => this.#closing !== undefined,
       find: (connectionId) => this.#clients.get(connectionId),
-      over: ({ connectionId }) => {
+      onReleased: ({ connectionId }) => {
         this.#clients.delete(connectionId);
         this.#tlsListener?.forget(connectionId);
       },
