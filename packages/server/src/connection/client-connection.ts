@@ -515,6 +515,7 @@ export class ClientConnection extends ManyFields {
 
   /** Opens the database behind its guards, and sends the welcome. Throws if either refuses. */
   async #open(id: number, hello: Hello, principal: Principal, welcome: Welcome): Promise<void> {
+    assert(this.#login.isProven, "a database is opened only after the login");
     const { database: name, takesNotes, suspects = [] } = hello;
     const { databases, environment, admission, metrics, limits } = this.#host;
     const caller = this.#callerOf(principal, hello);
@@ -681,6 +682,7 @@ export class ClientConnection extends ManyFields {
   /** Releases the database and the guards, once the connection is closed and no request is left. */
   #release(): void {
     if (this.#state !== "closed" || this.inFlightCount > 0 || this.#isReleased) return;
+    assert(this.#inbox.isEmpty, "no request is queued when the database is released");
     this.#isReleased = true;
     this.#databaseLease?.release();
     for (const release of this.#releases.splice(0)) release();
