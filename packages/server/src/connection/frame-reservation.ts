@@ -9,8 +9,8 @@ import { type FrameReader } from "@kvs/protocol";
 import { type Owner } from "../limits/owners.ts";
 
 /**
- * Request memory that a write needs at most, in multiples of its length: the frame, the rows, the batch, the command,
- * and the record of the cluster's log. Measured with batches of 30 MB.
+ * The most request memory that a write needs, in multiples of its length: the frame, the rows, the
+ * batch, the command, and the record in the Raft log. Measured with batches of 30 MB.
  */
 const COPIES = 5;
 
@@ -19,12 +19,11 @@ export function reservedBytesFor(frameBytes: number, { limitBytes }: MemoryBudge
   return Math.min(COPIES * frameBytes, limitBytes);
 }
 
-/** The longest request that can be executed. */
+/** The size in bytes of the longest request that can be executed. */
 export function longestRequest({ limitBytes }: MemoryBudget): number {
   return Math.floor(limitBytes / COPIES);
 }
 
-/** `MEMORY_LIMIT`: what is asked for takes more memory than all requests together may hold. */
 export function tooLong(requestBytes: number, memory: MemoryBudget): KvsError {
   const [{ limitBytes }, requestBytesMax] = [memory, longestRequest(memory)];
   const message =
@@ -34,12 +33,13 @@ export function tooLong(requestBytes: number, memory: MemoryBudget): KvsError {
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
 }
 
-/** The part of the memory that an owner's unread answers may hold however little the others leave. */
+/** The fraction of the memory that an owner's unread responses may hold whatever its share is. */
 const ANSWERS_SHARE_MIN = 1 / 8;
 
 /**
- * Whether an owner's unread answers hold back its reads. Long values on their way from their pages have no owner, and can
- * leave little for some turns, so the share alone would hold back a client that reads its answers in time.
+ * Whether the unread responses of an owner, or of its group, exceed both their share and
+ * `ANSWERS_SHARE_MIN`. Long values that are being read have no owner, and can shrink all shares for
+ * a few turns. Without the minimum, that would stall a client that reads its responses in time.
  */
 export function isBeyondShare(memory: MemoryBudget, owner: Owner | undefined): boolean {
   const leastBytes = memory.limitBytes * ANSWERS_SHARE_MIN;
@@ -62,20 +62,23 @@ function exceedsShare(memory: MemoryBudget, owner: string, leastBytes: number): 
 const SLOW_MS = 1000;
 
 /**
- * Memory that a long frame shares with its requests. It returns to the budget when the last of them releases it.
+ * The request memory of a long frame, which the frame shares with its requests. The memory is
+ * released when the last of these holders calls `release`.
  *
- * A slow frame keeps memory for its own bytes only, so that others do not wait for its network: 6 MB at 200 kB/s take
- * 30 s. It takes the rest again once it has arrived. It waits for that rest without an owner, because several slow frames
- * may hold their owner's whole share, and would wait for each other.
+ * A slow frame keeps memory only for its own bytes, so that other callers do not wait for its
+ * network: 6 MB at 200 kB/s take 30 s. Once the frame has arrived, the connection reserves the
+ * missing bytes again. That reservation has no owner, because several slow frames may hold their
+ * owner's whole share, and would then wait for each other.
  */
 export class FrameReservation {
   readonly #memory: MemoryBudget;
   readonly #reservation: Reservation;
   readonly #frameBytes: number;
   readonly #sinceMs: number;
+  /** The creator, plus one for each call of `hold`, minus one for each call of `release`. */
   #holders = 1;
 
-  /** @param reservation It has `reservedBytesFor(frameBytes)`, and was granted at `sinceMs`. */
+  /** @param reservation Holds `reservedBytesFor(frameBytes)`, and was granted at `sinceMs`. */
   constructor(memory: MemoryBudget, reservation: Reservation, frameBytes: number, sinceMs: number) {
     this.#memory = memory;
     this.#reservation = reservation;
@@ -83,12 +86,12 @@ export class FrameReservation {
     this.#sinceMs = sinceMs;
   }
 
-  /** What has to be taken before the frame is handled. */
+  /** The bytes that a slow frame has given up, and must get back before its requests begin. */
   get missingBytes(): number {
     return reservedBytesFor(this.#frameBytes, this.#memory) - this.#reservation.bytes;
   }
 
-  /** If the frame is slow, returns the memory that it does not need until it has arrived. */
+  /** If the frame is slow, releases the memory that it needs only once it has arrived. */
   yieldIfSlow(nowMs: number): void {
     const hasSpare = this.#reservation.bytes > this.#frameBytes;
     if (hasSpare && nowMs - this.#sinceMs >= SLOW_MS) this.#reservation.resize(this.#frameBytes);
@@ -96,11 +99,12 @@ export class FrameReservation {
 
   /** Takes over `missing`, a reservation of `missingBytes` without an owner. */
   complete(missing: Reservation): void {
-    this.#reservation.add(missing.bytes); // first, or those who wait would be let in between
+    // Grow first, or the release would admit waiters into the same memory.
+    this.#reservation.add(missing.bytes);
     missing.release();
   }
 
-  /** @throws {KvsError} `MEMORY_LIMIT` if the reader's current request could not even be executed alone. */
+  /** @throws {KvsError} `MEMORY_LIMIT` if the reader's current request is too long to execute. */
   requireFit(reader: FrameReader): void {
     const bytesMax = this.#memory.limitBytes / COPIES;
     if (this.#frameBytes <= bytesMax) return; // measuring the request would scan it
@@ -108,7 +112,7 @@ export class FrameReservation {
     if (wholeBytes > bytesMax) throw tooLong(wholeBytes, this.#memory);
   }
 
-  /** The same, where the frame is one request. */
+  /** Like `requireFit`, for a frame that consists of one request. */
   requireWholeFit(): void {
     const isTooLong = this.#frameBytes > this.#memory.limitBytes / COPIES;
     if (isTooLong) throw tooLong(this.#frameBytes, this.#memory);

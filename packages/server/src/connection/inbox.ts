@@ -6,17 +6,18 @@
  * wait for a lock which only a later commit on that connection releases.
  *
  * 1. Requests begin in the order of their arrival, unless the connection is full.
- * 2. Then urgent requests overtake the others (urgent-lane.ts), but never one of their own lane.
- * 3. Each request begins once: its frame skips a request that has overtaken.
+ * 2. On a full connection, an urgent request (urgent-lane.ts) overtakes the waiting requests, but
+ *    never an earlier request of its own lane.
+ * 3. Each request begins once: a request that has overtaken is skipped when its frame is read.
  */
 import { type MemoryBudget, type Reservation } from "@kvs/env";
 import { FrameReader } from "@kvs/protocol";
 import { type Exchange, type ReceivedFrame } from "./exchange.ts";
 import { type Lane, urgentLaneOf } from "./urgent-lane.ts";
 
-/** The read-ahead of a connection. It holds a client's 65,536 pending requests if they are short. */
+/** The read-ahead limit of a connection. It fits a client's 65,536 pending requests, if short. */
 const READ_AHEAD_BYTES: number = 16 << 20;
-/** No connection reads ahead while more than this share of the request memory is in use. */
+/** No connection reads ahead while more than this fraction of the request memory is in use. */
 const MEMORY_SHARE = 1 / 4;
 /** The estimated memory of the objects for a queued frame, and for an urgent request. */
 const FRAME_OVERHEAD_BYTES = 512;
@@ -27,10 +28,11 @@ const ONE_MESSAGE = 0x91;
 interface QueuedFrame extends ReceivedFrame {
   readonly bytes: Uint8Array;
   overtaken: Set<number> | undefined;
-  /** What it counts towards the read-ahead. */
+  /** The frame's bytes and overhead, which count towards `READ_AHEAD_BYTES`. */
   heldBytes: number;
+  /** Request memory for read-ahead. Nothing is added while the frame is the oldest, or is long. */
   charged: Reservation | undefined;
-  /** The lanes of its urgent requests; `undefined` until it is searched for them. */
+  /** The lanes of the frame's urgent requests. Undefined until the frame is searched for them. */
   lanes: Lane[] | undefined;
 }
 
@@ -38,6 +40,7 @@ interface UrgentRequest {
   readonly frame: QueuedFrame;
   /** The value of `FrameReader.remaining` while the request is read. */
   readonly remaining: number;
+  /** The request is the range [from, to) of the frame's bytes. */
   readonly from: number;
   readonly to: number;
   readonly code: number;
@@ -45,13 +48,15 @@ interface UrgentRequest {
 
 export class Inbox {
   readonly #memory: MemoryBudget | undefined;
+  /** The queued frames, oldest first. */
   readonly #frames: QueuedFrame[] = [];
   /** The urgent requests that were found in the frames. No lane is empty. */
   readonly #lanes = new Map<Lane, UrgentRequest[]>();
   /** The lanes whose first request may have become able to begin. */
   readonly #changedLanes = new Set<Lane>();
-  /** The urgent request that is beginning, as a frame of its own. A long one takes several turns. */
+  /** The urgent request that is beginning, copied into its own frame. That can take several turns. */
   #overtaking: ReceivedFrame | undefined;
+  /** The sum of `heldBytes` over `#frames`. */
   #heldBytes = 0;
 
   constructor(memory: MemoryBudget | undefined) {
@@ -114,7 +119,7 @@ export class Inbox {
     return false;
   }
 
-  /** Has the next `feed` look at all lanes again. */
+  /** Makes the next `feed` check the first request of every lane again. */
   recheck(): void {
     for (const lane of this.#lanes.keys()) this.#changedLanes.add(lane);
   }
@@ -174,7 +179,7 @@ export class Inbox {
     return undefined;
   }
 
-  /** Drops the requests of a lane that have begun, and returns the next one. */
+  /** Drops the lane's requests that have begun, and returns the first remaining request. */
   #firstOf(lane: Lane): UrgentRequest | undefined {
     const requests = this.#lanes.get(lane) ?? [];
     while (requests.length > 0 && hasBegun(requests[0]!)) requests.shift();

@@ -2,7 +2,10 @@ import { type KvsError, Semaphore, type Slot } from "@kvs/env/internal";
 import { type DatabaseProvider, type HostedDatabase } from "@kvs/protocol";
 import { serverError } from "../base/server-error.ts";
 
-/** An open database takes some kilobytes, and a suite of tests may use thousands once each. */
+/**
+ * The number of unused databases at which opening another one closes the oldest. An open database
+ * takes a few kilobytes, and a test suite may use thousands of them once each.
+ */
 const UNUSED_MAX = 1000;
 
 interface Entry {
@@ -15,25 +18,27 @@ interface Entry {
 /** One connection's hold on a database. It may outlive the database if a request hangs. */
 export interface DatabaseLease {
   readonly database: HostedDatabase;
-  /** Gives the database back. Called once. */
+  /** Ends the lease. Call it exactly once. */
   release(): void;
 }
 
 /**
  * The open databases, each shared by all of its connections.
  *
- * 1. A database stays open when its last connection goes: the next one comes soon.
- * 2. The database that has been unused for the longest is closed for a new one: at the limit, and beyond `UNUSED_MAX`.
+ * 1. A database stays open after its last lease ends, because another connection often follows.
+ * 2. At the limit, or with `UNUSED_MAX` unused databases, opening a database first closes the one
+ *    that has been unused for the longest time.
  * 3. A failure to open is not cached: the next request tries again.
- * 4. A database that is in use counts in the share of the owner who began to use it. Others may join at no cost.
+ * 4. A database in use holds one slot, in the share of its first lease's owner. Further leases
+ *    need no slot.
  */
 export class OpenDatabases {
   readonly #provider: DatabaseProvider;
   readonly #slots: Semaphore;
   readonly #entries = new Map<string, Entry>();
-  /** The names of the entries without leases, the longest unused first. */
+  /** The names of the entries without leases, in the order in which they became unused. */
   readonly #unused = new Set<string>();
-  /** Databases being closed, by name: each is opened again only afterwards. */
+  /** The databases that are being closed, by name. Reopening one waits until it is closed. */
   readonly #closing = new Map<string, Promise<void>>();
 
   constructor(provider: DatabaseProvider, limit: number) {
@@ -41,15 +46,15 @@ export class OpenDatabases {
     this.#slots = new Semaphore("databases", limit);
   }
 
-  /** How many are open or being opened. */
+  /** The number of databases that are open or being opened. */
   get count(): number {
     return this.#entries.size;
   }
 
   /**
-   * The database of this name for one more connection, which must give it back.
+   * Opens the database if necessary, and returns a lease, which the caller must release.
    *
-   * @param owner As `MemoryBudget` takes it.
+   * @param owner The tenant or account in whose share the database counts.
    * @throws {KvsError} `TOO_MANY_DATABASES`, and what the provider throws.
    */
   async acquire(name: string, owner?: string): Promise<DatabaseLease> {
@@ -84,7 +89,7 @@ export class OpenDatabases {
 
   #add(name: string): Entry {
     const isFull = this.#entries.size >= this.#slots.limit || this.#unused.size >= UNUSED_MAX;
-    // The caller has got a place, so not all entries are in use.
+    // The caller holds a slot, so at least one entry is unused.
     if (isFull) this.#close(this.#unused.values().next().value!);
     const entry = { opening: this.#open(name), leases: 0, slot: undefined };
     this.#entries.set(name, entry);

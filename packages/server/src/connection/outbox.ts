@@ -13,16 +13,16 @@ import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type AnswerCompression } from "./answer-compression.ts";
 import { isBeyondShare } from "./frame-reservation.ts";
 
-/** Writers kept for the next turn: each may hold 1 MiB. */
+/** The most writers that are kept for reuse. Each may hold a buffer of 1 MiB. */
 const SPARE_WRITERS_MAX = 32;
-/** Answers in one frame, leaving a place for the note of a version. */
+/** The most responses in one frame. One message is left for the version note. */
 const ANSWERS_MAX: number = FRAME_MESSAGES_MAX - 1;
-/** The part of the memory budget beyond which the long answers of one connection are put off. */
+/** Above this fraction of the request memory in unsent bytes, a connection's long reads wait. */
 const UNREAD_SHARE = 1 / 16;
 
 /**
- * Sends the answers of a turn at its end at the latest, in one frame for each connection. Writers are pooled, because
- * only the connections that answer in a turn need one.
+ * Sends the responses of a turn by the end of that turn, normally in one frame per connection.
+ * Writers are pooled, because only the connections that respond in a turn need one.
  */
 export class AnswerFlusher {
   readonly #turns: TurnBudget;
@@ -43,7 +43,7 @@ export class AnswerFlusher {
     return this.#spare.pop() ?? new FrameWriter();
   }
 
-  /** Takes back a writer that is empty. */
+  /** Returns an empty writer to the pool. */
   giveBack(writer: FrameWriter): void {
     if (this.#spare.length < SPARE_WRITERS_MAX) this.#spare.push(writer);
   }
@@ -60,44 +60,49 @@ export interface OutboxDependencies {
   readonly clock: Clock;
   readonly flusher: AnswerFlusher;
   readonly metrics: ServerMetrics;
-  /** A rare branch: a frame for every answer. */
+  /** Sends each response in its own frame. Only test hooks set it. */
   readonly sendsSingly: boolean;
   readonly memory?: MemoryBudget | undefined;
   /** Absent on a server that compresses nothing. */
   readonly compression?: AnswerCompression | undefined;
 }
 
-/** The versions that a client receives along with its answers. */
+/** Reads the versions of the data and of the member list, which a version note tells the client. */
 export interface NotedVersions {
   readonly data: () => number;
   readonly members: () => number;
 }
 
 /**
- * The answers of one connection on their way out.
+ * Collects the responses of one connection into frames, and sends them.
  *
- * 1. The outbox is blocked from the send that fills the socket's buffer until that drains, and the connection begins no
- *    request meanwhile. Answers to requests in flight queue here, because a connection breaks if it is given too much.
- * 2. Unread answers count against the memory budget, which holds back the long frames of other connections. Beyond
- *    their owner's share no connection of that owner begins a request, and long reads under way are put off.
+ * 1. The outbox is *blocked* from the send that fills the socket's buffer until the buffer drains.
+ *    The connection begins no request meanwhile. Responses to requests in flight queue here,
+ *    because a connection breaks if its send buffer grows too large.
+ * 2. Unsent responses count as request memory, so they delay the long frames of other connections.
+ *    While they exceed their owner's share, no connection of that owner begins a request, and long
+ *    reads in flight are postponed.
  */
 export class Outbox extends ManyFields {
-  /** Set at the login. */
+  /** The tenant or account of the connection. Undefined before the login, or if it has none. */
   owner: Owner | undefined = undefined;
-  /** Set when `isBeyondShare` has held something back. The next sweep of the connection clears it, and tries again. */
+  /** Set when `isBeyondShare` returns true. The connection's next sweep clears it, and retries. */
   wasBeyondShare = false;
   readonly #deps: OutboxDependencies;
+  /** The frame that is being filled. While there is one, a flush is scheduled. */
   #writer: FrameWriter | undefined;
   #isBlocked = false;
-  /** Frames that wait for the connection to be drained. */
+  /** The frames that wait for the socket's buffer to drain. Empty unless the outbox is blocked. */
   #queue: readonly Uint8Array[] = [];
   #queuedBytes = 0;
+  /** The request memory of the unsent bytes, as of the last `account`. Undefined if there are none. */
   #unread: Reservation | undefined;
   #isClosed = false;
   #versions: NotedVersions | undefined;
+  /** The versions in the last note that was written. */
   #toldData = 0;
   #toldMembers = 0;
-  /** When the client last read anything while the outbox was blocked, and the bytes left unread then. */
+  /** When the outbox became blocked or the client last read since then, and the unsent bytes seen last. */
   #stalledSinceMs = 0;
   #stalledBytes = 0;
 
@@ -114,14 +119,17 @@ export class Outbox extends ManyFields {
     return this.#isBlocked;
   }
 
-  /** Whether the unread answers take so much of the memory budget that other clients could have to wait for them. */
+  /** Whether unread responses take so much request memory that other clients might have to wait. */
   get isOverfull(): boolean {
     if (this.isBeyondShare()) return true;
     const limitBytes = this.#deps.memory?.limitBytes ?? Infinity;
     return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_SHARE;
   }
 
-  /** Whether the unread answers of all connections of its owner exceed their share. Nothing tells when that ends. */
+  /**
+   * Whether the unread responses of all the owner's connections exceed their share. No event
+   * signals when that ends, so a true result sets `wasBeyondShare`.
+   */
   isBeyondShare(): boolean {
     const { memory } = this.#deps;
     if (memory === undefined || !isBeyondShare(memory, this.owner)) return false;
@@ -129,12 +137,12 @@ export class Outbox extends ManyFields {
     return true;
   }
 
-  /** Tells the client with its answers how new the data and the list of members are, from now on. */
+  /** From now on, ends a frame with a version note whenever one of these versions has changed. */
   noteVersions(versions: NotedVersions): void {
     this.#versions = versions;
   }
 
-  /** A writer with room for one more answer, which is to be written now. */
+  /** Returns a writer with room for one more response. Write that response before any `await`. */
   writer(): FrameWriter {
     const held = this.#writer;
     const isFull = held !== undefined && held.count >= ANSWERS_MAX;
@@ -146,12 +154,12 @@ export class Outbox extends ManyFields {
     return this.#writer;
   }
 
-  /** Takes back an answer that was begun and not ended. */
+  /** Discards a response that was begun but not ended. */
   abort(): void {
     this.#writer?.abort();
   }
 
-  /** Sends what is there, now. */
+  /** Ends the current frame, and sends it. The frame is queued if the outbox is blocked. */
   flush(): void {
     const { flusher, metrics } = this.#deps;
     const writer = this.#writer;
@@ -168,21 +176,22 @@ export class Outbox extends ManyFields {
     flusher.giveBack(writer);
   }
 
-  /** Sends everything, because the connection is about to close. */
+  /** Sends all frames even if the outbox is blocked, because the connection is about to close. */
   flushAll(): void {
     this.flush();
     for (const frame of this.#queue) this.#deps.connection.send(frame);
     this.#hold([]);
   }
 
-  /** Sends frames for as long as the connection takes them. */
+  /** Sends frames until the socket's buffer is full, and queues the rest. */
   #sendAll(frames: readonly Uint8Array[]): void {
     const { connection, clock } = this.#deps;
     let sent = 0;
     while (sent < frames.length && !this.#isBlocked) {
       if (connection.send(frames[sent++]!)) continue;
       if (connection.isOpen === false) {
-        // The client has gone. Nothing drains, and a paused connection with unread frames would never report its end.
+        // The client has gone, so the buffer will not drain. Close the connection, because a paused
+        // connection with unread frames would never report its end.
         connection.close();
         continue;
       }
@@ -205,7 +214,7 @@ export class Outbox extends ManyFields {
     return this.#queuedBytes + this.#deps.connection.bufferedBytes;
   }
 
-  /** Charges the unread bytes to the budget. */
+  /** Resizes the reservation of request memory to the bytes that are unsent now. */
   account(): void {
     const { memory } = this.#deps;
     if (memory === undefined) return;
@@ -234,14 +243,14 @@ export class Outbox extends ManyFields {
     writer.end();
   }
 
-  /** The socket's buffer has drained. */
+  /** Call it when the socket's buffer has drained. */
   drained(): void {
     this.#isBlocked = false;
     this.#sendAll(this.#queue);
     this.account();
   }
 
-  /** Whether the client has read none of its pending answers for `patienceMs`, or has gone without them. */
+  /** Whether the outbox is blocked, and the client has gone or has read nothing for `patienceMs`. */
   isStalled(nowMs: number, patienceMs: number): boolean {
     if (!this.#isBlocked) return false;
     if (this.#deps.connection.isOpen === false) return true;
