@@ -104,18 +104,15 @@ export class FrameReservation {
     missing.release();
   }
 
-  /** @throws {KvsError} `MEMORY_LIMIT` if the reader's current request is too long to execute. */
-  requireFit(reader: FrameReader): void {
-    const bytesMax = this.#memory.limitBytes / COPIES;
+  /**
+   * @param reader Is at the request. Omit it if the whole frame is one request.
+   * @throws {KvsError} `MEMORY_LIMIT` if the request is too long to execute.
+   */
+  requireFit(reader?: FrameReader): void {
+    const bytesMax = longestRequest(this.#memory);
     if (this.#frameBytes <= bytesMax) return; // measuring the request would scan it
-    const { wholeBytes } = reader;
-    if (wholeBytes > bytesMax) throw tooLong(wholeBytes, this.#memory);
-  }
-
-  /** Like `requireFit`, for a frame that consists of one request. */
-  requireWholeFit(): void {
-    const isTooLong = this.#frameBytes > this.#memory.limitBytes / COPIES;
-    if (isTooLong) throw tooLong(this.#frameBytes, this.#memory);
+    const requestBytes = reader?.wholeBytes ?? this.#frameBytes;
+    if (requestBytes > bytesMax) throw tooLong(requestBytes, this.#memory);
   }
 
   hold(): this {

@@ -10,7 +10,7 @@
  *    never an earlier request of its own lane.
  * 3. Each request begins once: a request that has overtaken is skipped when its frame is read.
  */
-import { type MemoryBudget, type Reservation } from "@kvs/env";
+import { type MemoryBudget, type Reservation, assert } from "@kvs/env/internal";
 import { FrameReader } from "@kvs/protocol";
 import { type Exchange, type ReceivedFrame } from "./exchange.ts";
 import { type Lane, urgentLaneOf } from "./urgent-lane.ts";
@@ -214,7 +214,9 @@ export class Inbox {
     bytes[0] = ONE_MESSAGE;
     bytes.set(frame.bytes.subarray(from, to), 1);
     const reservation = frame.reservation?.hold();
-    (frame.overtaken ??= new Set()).add(remaining);
+    frame.overtaken ??= new Set();
+    assert(!frame.overtaken.has(remaining), "a request begins once");
+    frame.overtaken.add(remaining);
     // Frames of only urgent requests would otherwise use up the read-ahead.
     if (frame !== this.#frames[0] && frame.overtaken.size === frame.reader.remaining)
       this.#remove(this.#frames.lastIndexOf(frame));

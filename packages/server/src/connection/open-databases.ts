@@ -1,4 +1,4 @@
-import { type KvsError, Semaphore, type Slot } from "@kvs/env/internal";
+import { type KvsError, Semaphore, type Slot, assert } from "@kvs/env/internal";
 import { type DatabaseProvider, type HostedDatabase } from "@kvs/protocol";
 import { serverError } from "../base/server-error.ts";
 
@@ -58,17 +58,16 @@ export class OpenDatabases {
    * @throws {KvsError} `TOO_MANY_DATABASES`, and what the provider throws.
    */
   async acquire(name: string, owner?: string): Promise<DatabaseLease> {
-    const isInUse = (this.#entries.get(name)?.leases ?? 0) > 0;
-    const slot = isInUse ? undefined : this.#slots.tryTake(owner);
-    if (!isInUse && slot === undefined) throw tooManyDatabases(this.#slots, owner);
+    const slot = this.#entries.get(name)?.slot ?? this.#slots.tryTake(owner);
+    if (slot === undefined) throw tooManyDatabases(this.#slots, owner);
     const entry = this.#entries.get(name) ?? this.#add(name);
-    if (entry.leases++ === 0) {
-      entry.slot = slot;
-      this.#unused.delete(name);
-    }
+    entry.slot = slot;
+    entry.leases++;
+    this.#unused.delete(name);
     const release = (): void => {
       if (--entry.leases > 0) return;
-      entry.slot!.release();
+      slot.release();
+      entry.slot = undefined;
       if (this.#entries.get(name) === entry) this.#unused.add(name);
     };
     try {
@@ -89,7 +88,10 @@ export class OpenDatabases {
 
   #add(name: string): Entry {
     const isFull = this.#entries.size >= this.#slots.limit || this.#unused.size >= UNUSED_MAX;
-    // The caller holds a slot, so at least one entry is unused.
+    assert(
+      !isFull || this.#unused.size > 0,
+      "the caller has a slot, so not all entries are in use",
+    );
     if (isFull) this.#close(this.#unused.values().next().value!);
     const entry = { opening: this.#open(name), leases: 0, slot: undefined };
     this.#entries.set(name, entry);

@@ -6,6 +6,7 @@ import {
   type Reservation,
   SEND_BUFFER_BYTES,
   TurnBudget,
+  assert,
 } from "@kvs/env/internal";
 import { FRAME_MESSAGES_MAX, FrameWriter, NO_REQUEST } from "@kvs/protocol/internal";
 import { type Owner } from "../limits/owners.ts";
@@ -204,6 +205,7 @@ export class Outbox extends ManyFields {
   }
 
   #hold(frames: readonly Uint8Array[]): void {
+    assert(frames.length === 0 || this.#isBlocked, "frames queue only in a blocked outbox");
     this.#queue = frames;
     this.#queuedBytes = 0;
     for (const { length } of frames) this.#queuedBytes += length;

@@ -125,7 +125,7 @@ export class MeteredStream extends ManyFields {
       if (memory.fits(0, owner)) return undefined;
       return memory.take(0, this.signal, owner).catch(() => undefined);
     }
-    reservation.requireWholeFit();
+    reservation.requireFit();
     const { missingBytes } = reservation;
     if (missingBytes === 0) return undefined;
     // The last command of a client that has gone is still executed, unless the server has hung up.
