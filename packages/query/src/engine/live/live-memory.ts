@@ -1,11 +1,4 @@
-import {
-  KvsError,
-  MemoryBudget,
-  type Reservation,
-  SUBJECT_SHARE,
-  groupOfOwner,
-} from "@kvs/env/internal";
-import { type MemoryQuota } from "@kvs/protocol";
+import { KvsError, MemoryBudget, SUBJECT_SHARE, groupOfOwner } from "@kvs/env/internal";
 
 /** Open queries may grow beyond the limit, so that new ones which fill it do not end them. */
 const GROWTH_FACTOR = 1.5;
@@ -20,33 +13,21 @@ export class LiveMemory {
   readonly reclaim: (owner: string | undefined) => void;
   /** For one query, which holds its former result too while it runs again. */
   readonly resultBytesMax: number;
+  /** Call `requireRoom` before a reservation in it grows. */
+  readonly pool: MemoryBudget;
   /** The part of the pool that new queries may fill. */
   readonly #limitBytes: number;
-  readonly #held: MemoryBudget;
 
   constructor(budget: MemoryBudget | undefined, reclaim: LiveMemory["reclaim"]) {
-    this.#held = new MemoryBudget("liveResults", budget);
-    this.#limitBytes = Math.floor(this.#held.limitBytes / GROWTH_FACTOR);
+    this.pool = new MemoryBudget("liveResults", budget);
+    this.#limitBytes = Math.floor(this.pool.limitBytes / GROWTH_FACTOR);
     this.resultBytesMax = Math.min(RESULT_BYTES_MAX, Math.floor(this.#limitBytes / 3));
     this.reclaim = reclaim;
   }
 
-  get usedBytes(): number {
-    return this.#held.usedBytes;
-  }
-
-  heldBy(owner: string): number {
-    return this.#held.heldBy(owner);
-  }
-
-  /** Reserves `bytes` unconditionally. Call `requireRoom` before a reservation grows. */
-  charge(bytes: number, quota: MemoryQuota | undefined): Reservation {
-    return this.#held.charge(bytes, quota?.shareOwner, quota);
-  }
-
   /** @param isNew Whether the query has given no result yet. */
   hasRoom(bytes: number, isNew: boolean, owner: string | undefined): boolean {
-    const held = this.#held;
+    const held = this.pool;
     if (!isNew) return held.fits(bytes, owner);
     if (owner === undefined) return held.usedBytes + bytes <= this.#limitBytes;
     return held.heldBy(owner) + bytes <= this.#newShareOf(owner);
@@ -66,10 +47,10 @@ export class LiveMemory {
   #newShareOf(owner: string): number {
     const group = groupOfOwner(owner);
     if (group !== undefined) {
-      const leftBytes = this.#newShareOf(group) - this.heldBy(group) + this.heldBy(owner);
+      const leftBytes = this.#newShareOf(group) - this.pool.heldBy(group) + this.pool.heldBy(owner);
       return Math.floor(SUBJECT_SHARE * Math.max(0, leftBytes));
     }
-    const othersBytes = this.#held.usedBytes - this.#held.heldBy(owner);
+    const othersBytes = this.pool.usedBytes - this.pool.heldBy(owner);
     return Math.floor(NEW_SHARE * Math.max(0, this.#limitBytes - othersBytes));
   }
 }

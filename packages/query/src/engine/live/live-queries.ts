@@ -94,7 +94,7 @@ export class LiveQueries {
     const polls = new Set<() => void>();
     for (const { waiting } of this.#queries.values()) for (const poll of waiting) polls.add(poll);
     const waitingReaders = polls.size;
-    const memoryBytes = this.#deps.memory.usedBytes;
+    const memoryBytes = this.#deps.memory.pool.usedBytes;
     return { queries: this.#queries.size, waitingReaders, memoryBytes, reruns: this.#rerunCount };
   }
 

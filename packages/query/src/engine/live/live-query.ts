@@ -146,7 +146,7 @@ export class LiveQuery extends ManyFields {
     this.collection = options.collection;
     this.#options = options;
     this.#source = { ...options.collection.source(options.limits), kill: this.closed };
-    this.#charged = deps.memory.charge(0, this.#source.sortSpace.quota);
+    this.#charged = deps.memory.pool.charge(0, this.owner, this.#source.sortSpace.quota);
     this.#resultBytesMax = Math.min(
       deps.memory.resultBytesMax,
       options.limits.memoryBytes ?? Infinity,
@@ -198,9 +198,9 @@ export class LiveQuery extends ManyFields {
     if (to === undefined || from === to || groupOfOwner(from) === undefined) return;
     const before = this.#charged;
     const moreRuns = runs.heldBy(from!) - runs.heldBy(to);
-    const holdsMore = memory.heldBy(from!) > memory.heldBy(to) + before.bytes;
+    const holdsMore = memory.pool.heldBy(from!) > memory.pool.heldBy(to) + before.bytes;
     if (moreRuns < 0 || !(holdsMore || (moreRuns > 0 && this.#state === "waiting"))) return;
-    this.#charged = memory.charge(before.bytes, limits.memoryQuota);
+    this.#charged = memory.pool.charge(before.bytes, to, limits.memoryQuota);
     before.release();
     this.#options = { ...this.#options, limits };
     this.#source = { ...this.collection.source(limits), kill: this.closed };

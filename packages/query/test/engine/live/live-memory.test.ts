@@ -1,21 +1,16 @@
 import { MemoryBudget, subjectOwner } from "@kvs/env/internal";
-import { type MemoryQuota } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { LiveMemory } from "../../../src/engine/live/live-memory.ts";
 
 const [ADA, BOB] = ["ada", "bob"].map((name) => subjectOwner(name, "acme")) as [string, string];
 
-function quotaOf(shareOwner: string | undefined): MemoryQuota {
-  return { shareOwner, hasSpare: () => true, require: () => {}, add: () => {} };
-}
-
 /** Live queries get 1,200 of the 4,800 bytes. Ada holds 100, Bob 40, and another tenant 200. */
 function filledMemory(): { memory: LiveMemory; budget: MemoryBudget } {
   const budget = new MemoryBudget(4800);
   const memory = new LiveMemory(budget, () => {});
-  memory.charge(200, quotaOf("zenith"));
-  memory.charge(100, quotaOf(ADA));
-  memory.charge(40, quotaOf(BOB));
+  memory.pool.charge(200, "zenith");
+  memory.pool.charge(100, ADA);
+  memory.pool.charge(40, BOB);
   return { memory, budget };
 }
 
@@ -27,7 +22,7 @@ test.for<[string, string | undefined, number, number]>([
   const { memory, budget } = filledMemory();
 
   memory.requireRoom(limitBytes - heldBytes, true, owner);
-  memory.charge(limitBytes - heldBytes, quotaOf(owner));
+  memory.pool.charge(limitBytes - heldBytes, owner);
 
   expect(budget.usedBytes).toBe(340 + limitBytes - heldBytes);
   expect(() => memory.requireRoom(1, true, owner)).toThrow(
@@ -43,14 +38,14 @@ test("open queries may grow to one and a half times the limit", () => {
   expect(fits).toEqual([true, false]);
 });
 
-test("a live query's bytes count for the owner of its quota and as request memory, until they are released", () => {
+test("a live query's bytes count for its owner and as request memory, until they are released", () => {
   const { memory, budget } = filledMemory();
 
-  memory.charge(60, quotaOf(ADA)).release();
-  memory.charge(10, quotaOf(BOB));
+  memory.pool.charge(60, ADA).release();
+  memory.pool.charge(10, BOB);
 
-  expect([memory.heldBy(ADA), memory.heldBy(BOB)]).toEqual([100, 50]);
-  expect([memory.usedBytes, budget.usedBytes]).toEqual([350, 350]);
+  expect([memory.pool.heldBy(ADA), memory.pool.heldBy(BOB)]).toEqual([100, 50]);
+  expect([memory.pool.usedBytes, budget.usedBytes]).toEqual([350, 350]);
 });
 
 test("one result may take a third of the limit, and never more than 16 MiB", () => {
