@@ -60,7 +60,7 @@ export const mutants = [
     id: "server.limit-keeps-unread-answers",
     breaks: "a slow reader's answers fill the memory of all",
     file: "packages/server/src/connection/outbox.ts",
-    find: "return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_SHARE;",
+    find: "return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_FRACTION;",
     replace: "return false;",
     tests: {
       "packages/server/test/exchange.slow.test.ts": "does not hold up the long reads of others",

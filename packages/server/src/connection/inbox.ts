@@ -18,7 +18,7 @@ import { type Lane, urgentLaneOf } from "./urgent-lane.ts";
 /** The read-ahead limit of a connection. It fits a client's 65,536 pending requests, if short. */
 const READ_AHEAD_BYTES: number = 16 << 20;
 /** No connection reads ahead while more than this fraction of the request memory is in use. */
-const MEMORY_SHARE = 1 / 4;
+const USED_FRACTION_MAX = 1 / 4;
 /** The estimated memory of the objects for a queued frame, and for an urgent request. */
 const FRAME_OVERHEAD_BYTES = 512;
 const URGENT_OVERHEAD_BYTES = 128;
@@ -71,7 +71,7 @@ export class Inbox {
   get hasRoom(): boolean {
     if (this.isEmpty) return true;
     const { usedBytes = 0, limitBytes = Infinity } = this.#memory ?? {};
-    return this.#heldBytes < READ_AHEAD_BYTES && usedBytes < limitBytes * MEMORY_SHARE;
+    return this.#heldBytes < READ_AHEAD_BYTES && usedBytes < limitBytes * USED_FRACTION_MAX;
   }
 
   get hasLongFrame(): boolean {
@@ -96,7 +96,7 @@ export class Inbox {
       lanes: undefined,
     };
     this.#frames.push(frame);
-    this.#count(frame, bytes.length + FRAME_OVERHEAD_BYTES);
+    this.#addHeldBytes(frame, bytes.length + FRAME_OVERHEAD_BYTES);
   }
 
   /**
@@ -130,7 +130,7 @@ export class Inbox {
     while (this.#frames.length > 0) this.#remove(this.#frames.length - 1);
   }
 
-  #count(frame: QueuedFrame, bytes: number): void {
+  #addHeldBytes(frame: QueuedFrame, bytes: number): void {
     frame.heldBytes += bytes;
     this.#heldBytes += bytes;
     if (frame.reservation !== undefined || frame === this.#frames[0]) return;
@@ -163,7 +163,7 @@ export class Inbox {
       at < frames.length;
       at++
     ) {
-      this.#search(frames[at]!);
+      this.#findUrgent(frames[at]!);
       if (exchange.isTurnSpent()) break;
     }
     for (const lane of this.#changedLanes) {
@@ -190,7 +190,7 @@ export class Inbox {
   }
 
   /** Adds the urgent requests of a frame to their lanes. */
-  #search(frame: QueuedFrame): void {
+  #findUrgent(frame: QueuedFrame): void {
     const reader = new FrameReader(frame.bytes);
     frame.lanes = [];
     // Before the first message, `messageBytes` is the length of the frame's header.
@@ -204,7 +204,7 @@ export class Inbox {
       this.#lanes.set(lane, requests);
       this.#changedLanes.add(lane);
       frame.lanes.push(lane);
-      this.#count(frame, URGENT_OVERHEAD_BYTES);
+      this.#addHeldBytes(frame, URGENT_OVERHEAD_BYTES);
     }
   }
 

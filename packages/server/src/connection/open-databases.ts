@@ -59,7 +59,7 @@ export class OpenDatabases {
    */
   async acquire(name: string, owner?: string): Promise<DatabaseLease> {
     const slot = this.#entries.get(name)?.slot ?? this.#slots.tryTake(owner);
-    if (slot === undefined) throw tooManyDatabases(this.#slots, owner);
+    if (slot === undefined) throw tooManyDatabasesError(this.#slots, owner);
     const entry = this.#entries.get(name) ?? this.#add(name);
     entry.slot = slot;
     entry.leases++;
@@ -117,7 +117,7 @@ export class OpenDatabases {
   }
 }
 
-function tooManyDatabases(slots: Semaphore, owner: string | undefined): KvsError {
+function tooManyDatabasesError(slots: Semaphore, owner: string | undefined): KvsError {
   const { isShare, limit } = slots.reachedLimit(owner);
   const problem = isShare
     ? `${owner} has reached its share of ${limit} open databases`

@@ -19,7 +19,7 @@ const SPARE_WRITERS_MAX = 32;
 /** The most responses in one frame. One message is left for the version note. */
 const ANSWERS_MAX: number = FRAME_MESSAGES_MAX - 1;
 /** Above this fraction of the request memory in unsent bytes, a connection's long reads wait. */
-const UNREAD_SHARE = 1 / 16;
+const UNREAD_FRACTION = 1 / 16;
 
 /**
  * Sends the responses of a turn by the end of that turn, normally in one frame per connection.
@@ -101,8 +101,8 @@ export class Outbox extends ManyFields {
   #isClosed = false;
   #versions: NotedVersions | undefined;
   /** The versions in the last note that was written. */
-  #toldData = 0;
-  #toldMembers = 0;
+  #notedDataVersion = 0;
+  #notedMembersVersion = 0;
   /** When the outbox became blocked or the client last read since then, and the unsent bytes seen last. */
   #stalledSinceMs = 0;
   #stalledBytes = 0;
@@ -124,7 +124,7 @@ export class Outbox extends ManyFields {
   get isOverfull(): boolean {
     if (this.isBeyondShare()) return true;
     const limitBytes = this.#deps.memory?.limitBytes ?? Infinity;
-    return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_SHARE;
+    return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_FRACTION;
   }
 
   /**
@@ -167,7 +167,7 @@ export class Outbox extends ManyFields {
     if (writer === undefined) return;
     this.#writer = undefined;
     if (writer.count > 0) {
-      if (this.#versions !== undefined) this.#note(writer, this.#versions);
+      if (this.#versions !== undefined) this.#writeVersionNote(writer, this.#versions);
       const frame = writer.take();
       this.compression?.noteFrame(frame);
       metrics.framesSent.add();
@@ -181,7 +181,7 @@ export class Outbox extends ManyFields {
   flushAll(): void {
     this.flush();
     for (const frame of this.#queue) this.#deps.connection.send(frame);
-    this.#hold([]);
+    this.#setQueue([]);
   }
 
   /** Sends frames until the socket's buffer is full, and queues the rest. */
@@ -200,11 +200,11 @@ export class Outbox extends ManyFields {
       this.#stalledSinceMs = clock.monotonicMs();
     }
     if (!this.#isBlocked && this.#queue.length === 0) return; // the common case
-    this.#hold(frames.slice(sent));
+    this.#setQueue(frames.slice(sent));
     this.#stalledBytes = this.#unsentBytes;
   }
 
-  #hold(frames: readonly Uint8Array[]): void {
+  #setQueue(frames: readonly Uint8Array[]): void {
     assert(frames.length === 0 || this.#isBlocked, "frames queue only in a blocked outbox");
     this.#queue = frames;
     this.#queuedBytes = 0;
@@ -229,19 +229,19 @@ export class Outbox extends ManyFields {
   /** Drops everything, because the connection is closed. */
   close(): void {
     this.#isClosed = true;
-    this.#hold([]);
+    this.#setQueue([]);
   }
 
-  #note(writer: FrameWriter, versions: NotedVersions): void {
+  #writeVersionNote(writer: FrameWriter, versions: NotedVersions): void {
     const data = versions.data();
     const members = versions.members();
-    if (data === this.#toldData && members === this.#toldMembers) return;
-    const isOther = members !== this.#toldMembers;
-    this.#toldData = data;
-    this.#toldMembers = members;
-    writer.beginResponse(isOther ? 2 : 1, NO_REQUEST);
+    if (data === this.#notedDataVersion && members === this.#notedMembersVersion) return;
+    const hasNewMembers = members !== this.#notedMembersVersion;
+    this.#notedDataVersion = data;
+    this.#notedMembersVersion = members;
+    writer.beginResponse(hasNewMembers ? 2 : 1, NO_REQUEST);
     writer.uint(data);
-    if (isOther) writer.uint(members);
+    if (hasNewMembers) writer.uint(members);
     writer.end();
   }
 
