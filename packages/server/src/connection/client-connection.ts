@@ -68,7 +68,7 @@ import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { AnswerCompression } from "./answer-compression.ts";
 import { CallerTraces } from "./caller-traces.ts";
 import { Exchange } from "./exchange.ts";
-import { FrameReservation, reservedBytesFor, tooLong } from "./frame-reservation.ts";
+import { FrameReservation, reservedBytesFor, requestTooLongError } from "./frame-reservation.ts";
 import { Inbox } from "./inbox.ts";
 import { type DatabaseLease, type OpenDatabases } from "./open-databases.ts";
 import { type AnswerFlusher, Outbox } from "./outbox.ts";
@@ -261,7 +261,7 @@ export class ClientConnection extends ManyFields {
     if (receivedBytes > Math.max(this.#sweptBytes, this.#frameEndBytes)) this.#partCameMs = nowMs;
     this.#sweptBytes = receivedBytes;
     const silentMs = nowMs - this.#lastHeardMs;
-    this.#outbox.account();
+    this.#outbox.updateReservation();
     if (this.#state === "ending") {
       const isFlooding = this.#isStranger && receivedBytes > 2 * LONG_FRAME_BYTES;
       if (isFlooding || nowMs - this.#endedMs >= limits.endingGraceMs) this.discard();
@@ -296,7 +296,7 @@ export class ClientConnection extends ManyFields {
   #sweepOpen(nowMs: number, silentMs: number): void {
     const { frameTimeoutMs, idleTimeoutMs } = this.#host.limits;
     this.#exchange!.sweep(nowMs);
-    this.#reservations[0]?.yieldIfSlow(nowMs);
+    this.#reservations[0]?.shrinkIfSlow(nowMs);
     if (this.#awaitedFrames > 0 && this.#exchange!.transactions.isAwaited) {
       const waiting = this.#memoryWaits; // invariant 3
       this.#memoryWaits = new CancelSource();
@@ -336,7 +336,7 @@ export class ClientConnection extends ManyFields {
     const memory = this.#host.environment.memory!;
     if (this.#state === "ending" || this.#state === "closed") return undefined;
     if (frameBytes > memory.limitBytes) {
-      this.#hangUp(tooLong(frameBytes, memory));
+      this.#hangUp(requestTooLongError(frameBytes, memory));
       return neverSettle(); // nothing of it is read
     }
     const owner = this.#outbox.owner?.name;

@@ -20,12 +20,12 @@ export function reservedBytesFor(frameBytes: number, { limitBytes }: MemoryBudge
 }
 
 /** The size in bytes of the longest request that can be executed. */
-export function longestRequest({ limitBytes }: MemoryBudget): number {
+export function longestRequestBytes({ limitBytes }: MemoryBudget): number {
   return Math.floor(limitBytes / COPIES);
 }
 
-export function tooLong(requestBytes: number, memory: MemoryBudget): KvsError {
-  const [{ limitBytes }, requestBytesMax] = [memory, longestRequest(memory)];
+export function requestTooLongError(requestBytes: number, memory: MemoryBudget): KvsError {
+  const [{ limitBytes }, requestBytesMax] = [memory, longestRequestBytes(memory)];
   const message =
     `a request of ${requestBytes} bytes needs more than the server's request memory; ` +
     `the maximum size is ${requestBytesMax} bytes, so split the request, or raise --request-memory`;
@@ -92,7 +92,7 @@ export class FrameReservation {
   }
 
   /** If the frame is slow, releases the memory that it needs only once it has arrived. */
-  yieldIfSlow(nowMs: number): void {
+  shrinkIfSlow(nowMs: number): void {
     const hasSpare = this.#reservation.bytes > this.#frameBytes;
     if (hasSpare && nowMs - this.#sinceMs >= SLOW_MS) this.#reservation.resize(this.#frameBytes);
   }
@@ -109,10 +109,10 @@ export class FrameReservation {
    * @throws {KvsError} `MEMORY_LIMIT` if the request is too long to execute.
    */
   requireFit(reader?: FrameReader): void {
-    const bytesMax = longestRequest(this.#memory);
+    const bytesMax = longestRequestBytes(this.#memory);
     if (this.#frameBytes <= bytesMax) return; // measuring the request would scan it
     const requestBytes = reader?.wholeBytes ?? this.#frameBytes;
-    if (requestBytes > bytesMax) throw tooLong(requestBytes, this.#memory);
+    if (requestBytes > bytesMax) throw requestTooLongError(requestBytes, this.#memory);
   }
 
   hold(): this {

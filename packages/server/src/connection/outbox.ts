@@ -96,7 +96,7 @@ export class Outbox extends ManyFields {
   /** The frames that wait for the socket's buffer to drain. Empty unless the outbox is blocked. */
   #queue: readonly Uint8Array[] = [];
   #queuedBytes = 0;
-  /** The request memory of the unsent bytes, as of the last `account`. Undefined if there are none. */
+  /** The request memory of the unsent bytes, as of the last update. Undefined if there are none. */
   #unread: Reservation | undefined;
   #isClosed = false;
   #versions: NotedVersions | undefined;
@@ -209,7 +209,7 @@ export class Outbox extends ManyFields {
     this.#queue = frames;
     this.#queuedBytes = 0;
     for (const { length } of frames) this.#queuedBytes += length;
-    this.account();
+    this.updateReservation();
   }
 
   get #unsentBytes(): number {
@@ -217,7 +217,7 @@ export class Outbox extends ManyFields {
   }
 
   /** Resizes the reservation of request memory to the bytes that are unsent now. */
-  account(): void {
+  updateReservation(): void {
     const { memory } = this.#deps;
     if (memory === undefined) return;
     const bytes = this.#isClosed ? 0 : this.#unsentBytes;
@@ -249,7 +249,7 @@ export class Outbox extends ManyFields {
   drained(): void {
     this.#isBlocked = false;
     this.#sendAll(this.#queue);
-    this.account();
+    this.updateReservation();
   }
 
   /** Whether the outbox is blocked, and the client has gone or has read nothing for `patienceMs`. */

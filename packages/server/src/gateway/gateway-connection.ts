@@ -34,7 +34,7 @@ import { grantsOf, rightsByPlace } from "../accounts/rights.ts";
 import { plainAddress } from "../base/networks.ts";
 import { FREE_BYTES, overloaded } from "../connection/request-gate.ts";
 import { shuttingDown } from "../connection/shutdown.ts";
-import { longestRequest } from "../connection/frame-reservation.ts";
+import { longestRequestBytes } from "../connection/frame-reservation.ts";
 import { type DatabaseLease } from "../connection/open-databases.ts";
 import { type Admission } from "../limits/admission.ts";
 import { NOBODY, type Origin } from "../login/login-log.ts";
@@ -163,7 +163,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
 
   get messageBytesMax(): number {
     const { memory } = this.#host.environment;
-    return memory === undefined ? Infinity : longestRequest(memory);
+    return memory === undefined ? Infinity : longestRequestBytes(memory);
   }
 
   get owner(): string {

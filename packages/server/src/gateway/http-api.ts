@@ -42,9 +42,9 @@ import { FREE_BYTES, overloaded } from "../connection/request-gate.ts";
 import { shuttingDown } from "../connection/shutdown.ts";
 import {
   isBeyondShare,
-  longestRequest,
+  longestRequestBytes,
   reservedBytesFor,
-  tooLong,
+  requestTooLongError,
 } from "../connection/frame-reservation.ts";
 import { type Admission } from "../limits/admission.ts";
 import { type Limiter } from "../limits/limiter.ts";
@@ -331,7 +331,7 @@ class Exchange extends ManyFields implements HttpExchange {
   #reserve(length: number): Promise<void> | undefined {
     const { memory } = this.#host.environment;
     if (memory === undefined) return undefined;
-    if (length > longestRequest(memory)) throw tooLong(length, memory);
+    if (length > longestRequestBytes(memory)) throw requestTooLongError(length, memory);
     const bytes = length > LONG_FRAME_BYTES ? reservedBytesFor(JSON_FACTOR * length, memory) : 0;
     const owner = bytes === 0 ? this.#caller!.throttle?.owner?.answersName : this.shareOwner;
     if (bytes === 0 && memory.fits(0, owner)) return undefined;

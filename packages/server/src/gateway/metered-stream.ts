@@ -19,7 +19,11 @@ import {
   type Reservation,
 } from "@kvs/env/internal";
 import { type ServerLimits } from "../base/server-limits.ts";
-import { FrameReservation, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
+import {
+  FrameReservation,
+  reservedBytesFor,
+  requestTooLongError,
+} from "../connection/frame-reservation.ts";
 import { type Owner } from "../limits/owners.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -99,7 +103,7 @@ export class MeteredStream extends ManyFields {
     const { memory, clock } = this.#environment;
     this.#isArriving = messageBytes > LONG_FRAME_BYTES;
     if (memory === undefined || !this.#isArriving) return undefined;
-    if (messageBytes > memory.limitBytes) throw tooLong(messageBytes, memory);
+    if (messageBytes > memory.limitBytes) throw requestTooLongError(messageBytes, memory);
     const arrive = (taken: Reservation): void => {
       this.#reservation = new FrameReservation(memory, taken, messageBytes, clock.monotonicMs());
       this.#noteProgress();
@@ -110,7 +114,7 @@ export class MeteredStream extends ManyFields {
   }
 
   /**
-   * Waits until a command has the memory that it needs: what a slow message has yielded, or else until neither the budget
+   * Waits until a command has the memory that it needs: what a slow message has given up, or else until neither the budget
    * nor the owner's share is exceeded, as they are by answers that nobody reads.
    *
    * @throws {KvsError} `MEMORY_LIMIT`.
@@ -190,7 +194,7 @@ export class MeteredStream extends ManyFields {
       return waitedMs >= limits.slowReaderMs ? "the client to read its response" : undefined;
     }
     if (!this.#isInMessage()) return waitedMs >= idleMs ? "a message from the client" : undefined;
-    this.#reservation?.yieldIfSlow(nowMs);
+    this.#reservation?.shrinkIfSlow(nowMs);
     return waitedMs >= limits.frameTimeoutMs ? "the rest of a message from the client" : undefined;
   }
 
