@@ -5,7 +5,15 @@ import {
   encodeDocument,
   toPlain,
 } from "@kvs/codec/internal";
-import { type ErrorDetails, KvsError, ManyFields, type Soon, type Trace, sleep } from "@kvs/env";
+import {
+  type ErrorDetails,
+  KvsError,
+  ManyFields,
+  type Soon,
+  type Trace,
+  assert,
+  sleep,
+} from "@kvs/env/internal";
 import {
   type CreateCollectionOptions,
   type Declaration,
@@ -370,7 +378,9 @@ export class Catalogs extends ManyFields {
     onCommit?: RequestContext["onCommit"],
   ): Promise<boolean> {
     const evaluate = async (): Promise<CatalogChanges> => {
-      const entry = change(await this.newest(space));
+      const before = await this.newest(space);
+      const entry = change(before);
+      assert(entry === undefined || !revivesIndex(before, entry), "a dropped index stays dropped");
       return { entries: new Map(entry === undefined ? [] : [[space, entry]]) };
     };
     return this.changeAll({ spaces: [space], keys: [] }, evaluate, number, onCommit);
@@ -465,6 +475,8 @@ export class Catalogs extends ManyFields {
   }
 
   #makeCurrent(space: number, row: VersionedValue | undefined): Catalog {
+    assert(!this.#changing.has(space), "no catalog becomes current while a change is proposed");
+    assert(!this.#current.has(space), "a collection has at most one current catalog");
     const catalog = new Catalog(space, row);
     catalog.isCurrent = true;
     this.#current.set(space, catalog);
@@ -509,6 +521,15 @@ export function withDropped(entry: CatalogEntry, dropped: readonly StoredIndex[]
       : each,
   );
   return { ...entry, indexes };
+}
+
+/** Whether a change has writes maintain an index again. Such an index would lack the writes in between. */
+function revivesIndex(before: CatalogEntry, after: CatalogEntry): boolean {
+  const isMaintained = ({ indexes }: CatalogEntry, space: number): boolean =>
+    indexes.some((index) => index.space === space && index.state !== "dropping");
+  return before.indexes.some(
+    ({ space }) => !isMaintained(before, space) && isMaintained(after, space),
+  );
 }
 
 /** The entry of a collection that is dropped. */

@@ -5,7 +5,7 @@ import {
   compareBytes,
   copyBytes,
 } from "@kvs/codec/internal";
-import { ManyFields, type Reservation, isKvsError } from "@kvs/env";
+import { ManyFields, type Reservation, assert, isKvsError } from "@kvs/env/internal";
 import { KeySorter, type RowBytes, encodePuts } from "@kvs/txn/internal";
 import { chargeQuery } from "../language/sort/external-sorter.ts";
 import { type RowAccess } from "../rows/row-access.ts";
@@ -13,6 +13,7 @@ import { keyOfRow, storedDocument } from "../rows/rows.ts";
 import { flagKeys } from "./index-changes.ts";
 import { type FoundFlags, IndexKeys, type KeyedEntry, PAUSE, tryWriteEntry } from "./index-keys.ts";
 import type { Index } from "./index-kind.ts";
+import { isEntryKey } from "./index-rows.ts";
 import { namesOf, withIndexedMembers } from "./indexed-members.ts";
 
 /** Entries of a run. The first step of their sort passes over all of them: some 5 ms, or up to 50 if they share long prefixes. */
@@ -71,6 +72,7 @@ export class EntryRun extends ManyFields {
 
   constructor(rows: RowAccess, index: Index) {
     super();
+    assert(!index.isUnique, "a unique index is built only under locks");
     this.#rows = rows;
     this.#index = index;
     this.#names = namesOf([index]);
@@ -155,6 +157,7 @@ export class EntryRun extends ManyFields {
 
   #endEntry(keyStart: number, value: Uint8Array): void {
     const bytes = this.#bytes;
+    assert(isEntryKey(this.#index, bytes.buffer, keyStart), "a run holds only its index's entries");
     const at = bytes.claim(value.length);
     copyBytes(bytes.buffer, at, value, 0, value.length);
     this.#keyStarts.push(keyStart);

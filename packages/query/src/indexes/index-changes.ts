@@ -20,7 +20,7 @@ import { DocumentDifference, type Narrowed } from "./document-difference.ts";
 import type { Index } from "./index-kind.ts";
 import { indexError } from "./index-error.ts";
 import { IndexKeys, type KeyedEntry, type FoundFlags, PAUSE } from "./index-keys.ts";
-import { EMPTY_ARRAY, multikeyFlag, cutKeyFlag, idKeyOfEntry } from "./index-rows.ts";
+import { EMPTY_ARRAY, multikeyFlag, cutKeyFlag, idKeyOfEntry, isEntryKey } from "./index-rows.ts";
 import { indexedMembers, withIndexedMembers, namesOf } from "./indexed-members.ts";
 
 /** Entries between two looks at the clock. */
@@ -326,12 +326,15 @@ export class IndexChanges implements SecondaryWrites {
 
   #remove(claim: Claim): void {
     const { key } = claim.entry;
+    assert(isEntryKey(claim.index, key, 0), "a removed entry has an entry key of its index");
     if (claim.index.isUnique) this.#noteClaim(this.#released, claim);
     else this.#note({ type: "delete", key });
   }
 
   #add(claim: Claim): void {
     const { key, value } = claim.entry;
+    assert(isEntryKey(claim.index, key, 0), "an added entry has an entry key of its index");
+    assert(claim.change.type === "put", "a deleted document gets no index entry");
     if (claim.index.isUnique) this.#noteClaim(this.#claimed, claim);
     else this.#note({ type: "put", key, value });
   }

@@ -9,6 +9,7 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { RowBytes } from "@kvs/txn";
 import { showValue } from "../language/show-value.ts";
 import { SPACE_BYTES, documentStart } from "../rows/rows.ts";
@@ -67,6 +68,7 @@ export class IndexKeys {
     flags: FoundFlags,
     covers: boolean,
   ): KeyedEntry {
+    assert(values.length === index.fields.length, "an entry has one value for each index field");
     const writer = this.#writer;
     writer.reset();
     writer.u32be(index.space);

@@ -10,7 +10,7 @@ import {
 } from "@kvs/codec/internal";
 import { type RowBytes } from "@kvs/txn";
 import { collate } from "../language/collation/collation.ts";
-import { SPACE_BYTES, rowKey, rowKeyOfTail } from "../rows/rows.ts";
+import { SPACE_BYTES, rowKey, rowKeyOfTail, spaceAt } from "../rows/rows.ts";
 import type { IndexLayout } from "./index-kind.ts";
 
 /**
@@ -184,6 +184,11 @@ export function isCovering(value: Uint8Array): boolean {
 
 /** Keys within the space of an index from here on are entries. */
 export const FIRST_ENTRY: Uint8Array = Uint8Array.of(1);
+
+/** Whether the key that starts at `from` is in the index's space, and sorts after the index's flags. */
+export function isEntryKey({ space }: IndexLayout, bytes: Uint8Array, from: number): boolean {
+  return spaceAt(bytes, from) === space && bytes[from + SPACE_BYTES]! >= FIRST_ENTRY[0]!;
+}
 
 export function multikeyFlag({ space }: Pick<IndexLayout, "space">, field: number): Uint8Array {
   return rowKey(space, Uint8Array.of(0, 1, field));

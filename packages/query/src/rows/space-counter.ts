@@ -7,7 +7,7 @@
  * 2. A secret never changes. An older release wrote the counter without one; see token-seals.ts.
  */
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
-import { KEY_BYTES, type Random } from "@kvs/env/internal";
+import { KEY_BYTES, type Random, assert } from "@kvs/env/internal";
 import type { Mutation, VersionedValue } from "@kvs/txn";
 import type { RowAccess } from "./row-access.ts";
 import { SPACE_LIST, rowKey } from "./rows.ts";
@@ -26,7 +26,9 @@ export async function advanceCounter(
   space: number,
 ): Promise<Mutation> {
   const row = await rows.readForWrite(COUNTER_ROW);
-  const secret = row === undefined ? drawSecret(rows.random) : decodeCounter(row).secret;
+  const counter = row && decodeCounter(row);
+  assert(counter === undefined || space > counter.space, "no space number is assigned twice");
+  const secret = counter === undefined ? drawSecret(rows.random) : counter.secret;
   return putCounter({ space, secret });
 }
 

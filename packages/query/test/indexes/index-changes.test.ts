@@ -2,7 +2,7 @@ import { ByteSlabs, encodeDocument, encodeKey } from "@kvs/codec";
 import { noTestHooks, shortcutsOf } from "@kvs/env/internal";
 import { describe, expect, test, vi } from "vitest";
 import { type RowAccess } from "../../src/rows/row-access.ts";
-import { FIRST_SPACE, encodeDocumentRow, rowKey } from "../../src/rows/rows.ts";
+import { FIRST_SPACE, encodeDocumentRow, keyOfRow, rowKey } from "../../src/rows/rows.ts";
 import { IndexChanges } from "../../src/indexes/index-changes.ts";
 import { compileIndex } from "../../src/indexes/index-definition.ts";
 import { namesOf } from "../../src/indexes/indexed-members.ts";
@@ -55,13 +55,18 @@ async function changesBetween(
 
   await changes.find([{ type: "put", key, value: value!, before: old }]);
 
-  return (await changes.mutations()).map((row) =>
-    row.type === "put" ? `put ${row.key.join()}: ${row.value.join()}` : `delete ${row.key.join()}`,
-  );
+  return (await changes.mutations()).map((row) => {
+    const entryKey = keyOfRow(row.key).join();
+    return row.type === "put" ? `put ${entryKey}: ${row.value.join()}` : `delete ${entryKey}`;
+  });
 }
 
 function entry(key: number, ...value: number[]): KeyedEntry {
-  return { key: Uint8Array.of(key), value: Uint8Array.from(value), values: [] };
+  return {
+    key: rowKey(FIRST_SPACE + 1, Uint8Array.of(key)),
+    value: Uint8Array.from(value),
+    values: [],
+  };
 }
 
 describe.each<[string, (...entries: KeyedEntry[]) => Iterable<KeyedEntry>]>([

@@ -1,5 +1,5 @@
 import { ByteWriter, DATE_MAX_MS, readValueKey, toDate } from "@kvs/codec/internal";
-import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env/internal";
+import { type KvsError, type TestHooks, assert, isKvsError, withoutCode } from "@kvs/env/internal";
 import {
   type Entry,
   type Evaluation,
@@ -254,6 +254,7 @@ export class IndexBuilder {
         const keys = documents.map((document) => run.rowKeyOf(document));
         done += await this.#writeLocked(index, keys, false);
       }
+      assert(run.isWritten, "a build records its progress only after the run's entries");
       await this.#writeRows(index, [progressAt(index, run.rowKeyOf(run.documentCount - 1))]);
       return outcome;
     } finally {
@@ -300,7 +301,11 @@ export class IndexBuilder {
       if (!maintains(catalog, index)) return false;
       if (catalog.isCurrent && this.#hasCaughtUp(run, watch, documents)) {
         const count = BATCH_TIMES * this.#sliceRows;
-        await rows.transactions.writeUnlocked((writer) => run.writeBatch(writer, count));
+        await rows.transactions.writeUnlocked((writer) => {
+          assert(catalog.isCurrent, "an unlocked batch follows the current catalog");
+          assert(!watch.isLost, "an unlocked batch knows which documents have changed");
+          run.writeBatch(writer, count);
+        });
       }
     }
     return run.isWritten;
@@ -327,7 +332,8 @@ export class IndexBuilder {
     await this.#rows.write([], evaluate, undefined, UNORDERED);
   }
 
-  async #remove({ space }: Index): Promise<void> {
+  async #remove({ space, state }: Index): Promise<void> {
+    assert(state === "dropping", "only a dropped index loses its rows");
     if (await this.#removeSlice(space)) return;
     await this.#catalogs.change(this.#space, (entry) => ({
       ...entry,

@@ -1,4 +1,4 @@
-import type { Turns } from "@kvs/codec";
+import { type Turns, compareBytes } from "@kvs/codec";
 import { KvsError, assert } from "@kvs/env/internal";
 import { type Evaluation, type Mutation, UNORDERED } from "@kvs/txn/internal";
 import { type Catalog, withState } from "../../indexes/catalog.ts";
@@ -165,6 +165,7 @@ export class IndexPacker {
     this.#isTurnOfBuild = true;
     const pack = async ({ snapshot, context }: Step, documents: number): Promise<boolean> => {
       const slice = await snapshot.pendingSlice({ ...this.#slice, documents });
+      assert(hasAscendingIds(slice), "pending documents are packed once each, in id order");
       if (!(await this.#commitSlice(index, context, slice))) return false;
       this.#backlog.endCount(slice.rest);
       return slice.rest.documents === 0;
@@ -184,6 +185,7 @@ export class IndexPacker {
 
   /** Under a steady load `maintain` may never come to its end, so that does not keep the index from being ready. */
   async #makeReady(): Promise<void> {
+    assert(this.#isWalked, "a packed index is ready only after its build has read every document");
     const { catalogs, space } = this.#deps;
     await catalogs.change(space, (entry) =>
       withState(entry, this.#indexSpace, "building", "ready"),
@@ -287,6 +289,12 @@ export class IndexPacker {
   #untilDurable(): Promise<unknown> {
     return this.#deps.rows.write([], () => [], undefined, UNORDERED);
   }
+}
+
+function hasAscendingIds({ documents }: Slice): boolean {
+  return documents.every(
+    ({ idKey }, at) => at === 0 || compareBytes(documents[at - 1]!.idKey, idKey) < 0,
+  );
 }
 
 /** Ends the step of a packer that is stopped. */

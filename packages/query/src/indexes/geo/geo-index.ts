@@ -13,7 +13,7 @@
  * Format: docs/formats/geo-index.md.
  */
 import { type AnyDocument, type DocumentValue } from "@kvs/codec";
-import { type Sliced, isKvsError } from "@kvs/env";
+import { type Sliced, assert, isKvsError } from "@kvs/env/internal";
 import {
   type Grid,
   type Point,
@@ -72,6 +72,7 @@ export function compileGeoIndex(base: IndexBase & Pick<StoredIndex, "readsGeoJso
       const entriesOf = (lists: FieldValues): Iterable<KeyedEntry> => {
         const count = lists?.reduce((product, { length }) => product * length, 1) ?? 0;
         if (count > DOCUMENT_ENTRIES_MAX) throw tooMany(layout, members);
+        assert(count <= 1 || flags.arrays !== 0, "several geo entries set a multikey flag");
         const entryAt = (number: number): KeyedEntry =>
           keys.entry(layout, combinationAt(lists!, number), idKey, flags, false);
         return count === 1 ? [entryAt(0)] : numbered(count, entryAt);

@@ -1,4 +1,5 @@
 import { type AnyDocument, type DocumentValue, isReadableKey } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { type DocumentPath, compilePath, indexOfName } from "../../language/document-path.ts";
 import { showValue } from "../../language/show-value.ts";
 import {
@@ -42,6 +43,7 @@ export function orderedEntries(index: IndexLayout): Index["entries"] {
     let count = 0;
     for (const values of new Expansion(index, members, flags).all()) {
       if (++count > DOCUMENT_ENTRIES_MAX) throw tooMany(index, members);
+      assert(flags.arrays !== 0, "an entry from an array sets a multikey flag");
       if (!(isSparse && values.every(isMissing)))
         yield keys.entry(index, values, idKey, flags, false);
     }

@@ -7,6 +7,7 @@
  * group is marked as loose, and is merged whole once its window is over.
  */
 import type { Turns } from "@kvs/codec";
+import { assert } from "@kvs/env/internal";
 import { encodeBucket } from "@kvs/series";
 import {
   type Entry,
@@ -84,6 +85,10 @@ export class BucketWriter {
    */
   async add(group: Group, fresh: Point[]): Promise<void> {
     const { series, bucketPoints, isLocked } = this.#deps;
+    assert(
+      fresh.every((point) => point.series === group.series),
+      "the points of a bucket have one series",
+    );
     const open = (await this.#read(groupRange(series, group, true)))
       .map((row) => ({ row, count: readBucketKey(series, row.key).count }))
       .toSorted((one, other) => one.count - other.count);
@@ -138,6 +143,7 @@ export class BucketWriter {
         isFull = taken.length === bucketPoints || bytes >= BUCKET_BYTES;
       }
       const { count, value } = fitToPages(taken, of.timeField);
+      assert(count > 0 && count <= taken.length, "a bucket counts only points that it holds");
       isFull ||= count < taken.length;
       const [earliestMs, latestMs] = [points[from]!.timeMs, points[from + count - 1]!.timeMs];
       const key = bucketKey(of, { window, series, isFull, earliestMs, latestMs, count }, stamp());

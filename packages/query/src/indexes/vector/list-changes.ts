@@ -64,6 +64,14 @@ export class ListChanges {
     this.#summaries = new Map(directory.lists.map((list) => [list.number, list]));
   }
 
+  /** The number of vectors that `add` was given, minus the number that `remove` was given. */
+  get netAddedCount(): number {
+    let count = 0;
+    for (const { added, deletedSlots } of this.#changed.values())
+      count += added.length - deletedSlots.length;
+    return count;
+  }
+
   /** @returns The number of the new list. */
   createList(centroid: Uint8Array): number {
     const number = this.directory.nextList++;
@@ -83,6 +91,7 @@ export class ListChanges {
 
   /** The caller adds the vectors of the list to other lists. */
   dropList(number: number, { keys }: StoredList): void {
+    assert(!this.#changed.has(number), "a list is dropped before the step changes its vectors");
     this.#summaries.delete(number);
     this.directory.centroidsGeneration = this.#generation;
     for (const key of [this.#lists.keys.centroid(number), ...keys]) this.write(key, undefined);

@@ -14,6 +14,7 @@
  * Source: Xu et al., "SPFresh: incremental in-place update for billion-scale vector search" (2023).
  */
 import { concatBytes } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { Centroids } from "@kvs/vector";
 import type { PackContext } from "../packed/packing.ts";
 import { centroidsOf, nearestCentroids } from "./clustering.ts";
@@ -89,6 +90,7 @@ export async function regroup(step: ListStep): Promise<boolean> {
   await distribute(step, loose, made, kept);
   for (const [at, successors] of rivals) await takeNearer(step, at, successors);
   for (const list of made) create(changes, list, length);
+  assert(changes.netAddedCount === loose.length, "regrouping neither loses nor repeats a vector");
   return true;
 }
 

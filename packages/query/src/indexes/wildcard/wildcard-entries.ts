@@ -4,6 +4,7 @@ import {
   isDocument,
   isReadableKey,
 } from "@kvs/codec/internal";
+import { assert } from "@kvs/env/internal";
 import { showValue } from "../../language/show-value.ts";
 import {
   DOCUMENT_ENTRIES_MAX,
@@ -60,6 +61,8 @@ export function wildcardEntries(index: WildcardLayout): Index["entries"] {
       const value = storedValue(visit);
       if (value === undefined) continue;
       if (++count > DOCUMENT_ENTRIES_MAX) throw tooMany(index, members);
+      const isFlagged = !visit.isElement || flags.others?.has(visit.path) === true;
+      assert(isFlagged, "an entry for an array element sets the multikey flag of its path");
       const values = ordinary.toSpliced(pathField, 2, storedPath(visit.path), value);
       const covers = mayCover && !visit.isInArray && isCovered(value);
       yield keys.entry(index, values, idKey, flags, covers);
