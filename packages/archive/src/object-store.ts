@@ -152,21 +152,3 @@ export function isObjectName(name: string): boolean {
 export function assertObjectName(name: string): void {
   assert(isObjectName(name), "the name of an object follows the rule of ObjectStore");
 }
-
-/** Reads an object whole. @throws {KvsError} As `ObjectStore.read`. */
-export async function readObject(
-  store: ObjectStore,
-  name: string,
-  options?: TargetCallOptions,
-): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of store.read(name, options)) chunks.push(chunk);
-  if (chunks.length === 1) return chunks[0]!;
-  const whole = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
-  let offset = 0;
-  for (const chunk of chunks) {
-    whole.set(chunk, offset);
-    offset += chunk.length;
-  }
-  return whole;
-}

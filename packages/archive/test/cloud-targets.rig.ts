@@ -15,7 +15,6 @@ import {
   vi,
 } from "vitest";
 import { type ObjectStore, openTarget } from "../wiring/index.ts";
-import { readObject } from "../src/object-store.ts";
 import {
   CREDENTIALS,
   type CloudService,
@@ -28,6 +27,7 @@ import {
   useTestCredentials,
 } from "../../../tools/toolchain/rigs.services.ts";
 import { namesIn, objectStoreCases } from "./object-store-cases.ts";
+import { readObject } from "./read-object.ts";
 
 const BYTES = Uint8Array.of(1, 2, 3);
 

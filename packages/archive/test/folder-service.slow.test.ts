@@ -6,8 +6,8 @@ import { pathToFileURL } from "node:url";
 import { CancelSource } from "@kvs/env";
 import { afterEach, expect, test, vi } from "vitest";
 import { openTarget } from "../wiring/index.ts";
-import { readObject } from "../src/object-store.ts";
 import { namesIn, objectStoreCases } from "./object-store-cases.ts";
+import { readObject } from "./read-object.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 const BYTES = Uint8Array.of(1, 2, 3);

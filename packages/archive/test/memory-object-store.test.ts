@@ -1,8 +1,8 @@
 import { type Clock, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { readObject } from "../src/object-store.ts";
 import { MemoryObjectStore, type ObjectStoreFaults } from "../src/testing/index.ts";
 import { objectStoreCases } from "./object-store-cases.ts";
+import { readObject } from "./read-object.ts";
 
 const BYTES = Uint8Array.of(1, 2, 3);
 

@@ -2,7 +2,7 @@
 import { AssertionFailure, CancelSource, createRandom } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { type ListOptions, type ObjectStore } from "../src/index.ts";
-import { readObject } from "../src/object-store.ts";
+import { readObject } from "./read-object.ts";
 
 /** @param openEmpty Gives a store without objects. */
 export function objectStoreCases(openEmpty: () => ObjectStore | Promise<ObjectStore>): void {

@@ -3,9 +3,10 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { beforeEach, expect, test, vi } from "vitest";
-import { isArchived, isLocked, readObject } from "../src/object-store.ts";
+import { isArchived, isLocked } from "../src/object-store.ts";
 import { openTarget } from "../wiring/index.ts";
 import { isolateCredentials } from "../../../tools/toolchain/rigs.services.ts";
+import { readObject } from "./read-object.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 const STAND_INS = {

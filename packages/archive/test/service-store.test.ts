@@ -1,9 +1,9 @@
 import { CancelSource } from "@kvs/env";
 import { expect, test } from "vitest";
-import { readObject } from "../src/object-store.ts";
 import { ServiceStore } from "../wiring/service-store.ts";
 import { type Service, refusal } from "../wiring/service.ts";
 import { namesIn } from "./object-store-cases.ts";
+import { readObject } from "./read-object.ts";
 
 const BYTES = Uint8Array.of(1);
 const never = (): Promise<never> => new Promise(() => {});

@@ -1,8 +1,37 @@
-import { REQUEST_FORMATS } from "@kvs/protocol/internal";
+import { REQUEST_FORMATS, type RequestType } from "@kvs/protocol/internal";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { expect, test } from "vitest";
-import { ROUTES, WITHOUT_ROUTE } from "../src/routes/routes.ts";
+import { ROUTES } from "../src/routes/routes.ts";
 import { WITH_ROOT, startWorld } from "./world.ts";
+
+/** The requests that HTTP does not offer, and why. */
+const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
+  fetch: "fetchEnvelope gives the same document with its version",
+  watchAll: "it gives MongoDB's events, to MongoDB's drivers",
+  replaceIndex: "it serves updateSearchIndex of MongoDB's port",
+  claimJobs: "a worker of the client library sends it",
+  awaitJobs: "a worker of the client library sends it",
+  liveAll: "the groups of the client library send it",
+  declare: "migrate sends it",
+  raiseFormat: "kvsctl compact --convert sends it, once after an upgrade",
+  copy: "kvsctl backup checks the copy as it saves it",
+  validate: "it may take longer than a request over HTTP; MongoDB's port has it",
+  diagnostics: "kvsctl diagnose collects it from all nodes",
+  enlist: "transactionAcross sends it",
+  recordDecision: "transactionAcross sends it",
+  askDecision: "transactionAcross, resolveAcross and servers send it",
+  applyDecision: "transactionAcross, resolveAcross and servers send it",
+  forgetDecision: "transactionAcross and resolveAcross send it",
+  listDecisions: "resolveAcross sends it",
+  dump: "kvsctl tenant move copies a database with it",
+  moveTenant: "kvsctl tenant move takes its steps, in two clusters",
+  joinCluster: "only a node asks it",
+  follow: "only a node asks it",
+  fence: "a standby asks it of its primary during a promotion",
+  cancelPromotion: "a standby asks it of its primary during a promotion",
+  followHead: "only a node asks it",
+  verifyReport: "only a node sends it",
+};
 
 test("every request has a route in src/routes, or a line in WITHOUT_ROUTE, and not both", () => {
   const routed = new Set(ROUTES.flatMap(({ requests }) => requests));

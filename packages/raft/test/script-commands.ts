@@ -15,15 +15,11 @@
 import { type Directive } from "@kvs/sim/internal";
 
 import { type MembershipOperation } from "../src/core/configuration.ts";
-import {
-  describeConfiguration,
-  describeEntries,
-  describeProgress,
-  describeState,
-} from "../src/core/inspect.ts";
+import { describeConfiguration, describeProgress, describeState } from "../src/core/inspect.ts";
 import { type EntryBatch, lastIndexOf, packPayloads } from "../src/core/entry.ts";
 import { type RaftCore } from "../src/core/raft-core.ts";
 import { MemoryLogStore } from "../src/memory-log-store.ts";
+import { describeEntries } from "./describe-message.ts";
 import { idOf, Script } from "./script.ts";
 
 type Command = (script: Script, directive: Directive) => void;

@@ -2,17 +2,13 @@ import { createRandom } from "@kvs/env";
 import { type Directive } from "@kvs/sim/internal";
 
 import { toConfiguration } from "../src/core/configuration.ts";
-import {
-  describeConfiguration,
-  describeMessage,
-  describeState,
-  findViolation,
-} from "../src/core/inspect.ts";
+import { describeConfiguration, describeState, findViolation } from "../src/core/inspect.ts";
 import { payloadAt } from "../src/core/entry.ts";
 import { type Message } from "../src/core/message.ts";
 import { type RaftSettings } from "../src/core/raft-options.ts";
 import { type RaftCore } from "../src/core/raft-core.ts";
 import { MemoryLogStore } from "../src/memory-log-store.ts";
+import { describeMessage } from "./describe-message.ts";
 import { Replica, type ReplicaEvents } from "./replica.ts";
 
 /** More messages than a settled cluster exchanges: a loop. */

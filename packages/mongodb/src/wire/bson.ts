@@ -2,8 +2,7 @@
 import { ByteSlabs, SHORT_LIVED_SLAB_BYTES, type Turns } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { type FoundDocument } from "@kvs/protocol";
-import { BsonConverter } from "./bson-converter.ts";
-import { Bson, conversionError, valueEnd } from "./bson-element.ts";
+import { Bson } from "./bson-element.ts";
 import { BsonArray, BsonDocument, BsonWriter } from "./bson-writer.ts";
 
 /** BSON that is written between two looks at the clock: a fifth of a millisecond of the shortest values. */
@@ -110,15 +109,3 @@ class Writers {
 }
 
 const writers = new Writers();
-
-/**
- * The stored encoding of exactly one document of BSON.
- *
- * @throws {KvsError} as `BsonConverter.convert`.
- */
-export function storedFromBson(bson: Uint8Array): Uint8Array {
-  if (valueEnd(bson, Bson.DOCUMENT, 0, bson.length) !== bson.length) {
-    throw conversionError("CODEC_MALFORMED", [], "is not valid BSON: its length is wrong");
-  }
-  return new BsonConverter(bson).convert({ type: Bson.DOCUMENT, from: 0, to: bson.length });
-}

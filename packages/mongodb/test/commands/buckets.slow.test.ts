@@ -8,7 +8,7 @@ import { Binary, type Document, deserialize, serialize } from "bson";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { BucketWriter, pointsOf } from "../../src/commands/buckets.ts";
-import { storedFromBson } from "../../src/wire/bson.ts";
+import { storedFromBson } from "../wire/stored-from-bson.ts";
 
 const FILE = new URL("../fixtures/buckets.bson.br", import.meta.url);
 const RECORDED = deserialize(brotliDecompressSync(readFileSync(FILE)), {

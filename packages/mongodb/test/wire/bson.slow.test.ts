@@ -8,8 +8,9 @@ import {
 import { isKvsError } from "@kvs/env";
 import * as bson from "bson";
 import { expect, test } from "vitest";
-import { Found, FoundBatch, foundSoon, storedFromBson } from "../../src/wire/bson.ts";
+import { Found, FoundBatch, foundSoon } from "../../src/wire/bson.ts";
 import { bsonOf, flipped, generatedDocuments, hexOf, patched } from "./generated.ts";
+import { storedFromBson } from "./stored-from-bson.ts";
 
 const storedOf = (value: unknown): Uint8Array => encodeDocument(value as DocumentValue);
 const foundOf = (value: unknown): Uint8Array => new Found({ data: storedOf(value) }).bson;

@@ -1,9 +1,9 @@
 import { decodeExact, encodeDocument } from "@kvs/codec";
 import { expect, test } from "vitest";
 import { documentFrom } from "../../src/commands/members.ts";
-import { storedFromBson } from "../../src/wire/bson.ts";
 import { MessageBody } from "../../src/wire/message-body.ts";
 import { bsonOf, flipped, generatedDocuments, hexOf, patched } from "./generated.ts";
+import { storedFromBson } from "./stored-from-bson.ts";
 
 function bodyOf(bson: Uint8Array): MessageBody {
   const body = new MessageBody(bson);
