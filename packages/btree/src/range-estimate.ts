@@ -11,22 +11,11 @@ import {
   entryCount,
   pageLevel,
   separatorVersion,
-  usedBytes,
 } from "./tree-page.ts";
 import { type TreeState } from "./tree-state.ts";
 
 /** Ways looked at besides those to the range's ends, to see how full pages are. */
 const SAMPLES = 6;
-
-/** The estimated size of a range of a tree. */
-export interface RangeEstimate {
-  /** The number of rows, counting every version and every tombstone. */
-  readonly rows: number;
-  /** The bytes that the rows occupy in leaves: keys, inline values and per-row overhead. */
-  readonly bytes: number;
-  /** Whether the estimate is exact, because the range lies within one leaf. */
-  readonly isExact: boolean;
-}
 
 /**
  * Internal to KVS.
@@ -51,11 +40,12 @@ export class RangeEstimator {
   }
 
   /**
-   * Estimates the size of the range [from, to).
+   * Estimates the number of rows in [from, to), counting every version and every tombstone. The
+   * result is exact if the range lies within one leaf.
    *
    * @throws The errors of `attempt`.
    */
-  async estimate(from: Probe, to: Probe): Promise<RangeEstimate> {
+  async estimate(from: Probe, to: Probe): Promise<number> {
     const low = await this.#wayTo(from);
     const high = await this.#wayTo(to);
     const parting = low.findIndex(({ slot }, at) => high[at]?.slot !== slot);
@@ -64,11 +54,7 @@ export class RangeEstimator {
       for (const span of spansBetween([from, to], low, high, parting))
         for (const probe of await this.#spreadOver(span)) ways.push(await this.#wayTo(probe));
     }
-    const rows = Math.max(0, Math.round(rowsBetween(low, high, parting, subtreeRows(ways))));
-    const leaves = ways.map((way) => way.at(-1)!);
-    const bytes = rows * (sum(leaves, "bytes") / Math.max(1, sum(leaves, "count")));
-    const isExact = parting < 0 || parting === low.length - 1;
-    return { rows, bytes: Math.round(bytes), isExact };
+    return Math.max(0, Math.round(rowsBetween(low, high, parting, subtreeRows(ways))));
   }
 
   /** What each level, from the root's down, tells of the way to this position. */
@@ -117,7 +103,6 @@ export class RangeEstimator {
 interface Step {
   readonly count: number;
   readonly slot: number;
-  readonly bytes: number;
 }
 
 type Way = readonly Step[];
@@ -153,9 +138,8 @@ function spansBetween(
 
 function stepOf(page: PageView, probe: Probe): Step {
   const entries = entryCount(page);
-  const bytes = usedBytes(page);
-  if (pageLevel(page) === 0) return { count: entries, slot: lowerBound(page, probe), bytes };
-  return { count: entries + 1, slot: findChild(page, probe) + 1, bytes };
+  if (pageLevel(page) === 0) return { count: entries, slot: lowerBound(page, probe) };
+  return { count: entries + 1, slot: findChild(page, probe) + 1 };
 }
 
 /** Rows under a page, by its distance from the leaves: as many as the pages seen have on average. */
@@ -164,7 +148,8 @@ function subtreeRows(ways: readonly Way[]): number[] {
   const height = Math.min(...ways.map(({ length }) => length));
   for (let level = 0; level < height; level++) {
     const steps = ways.map((way) => way[way.length - 1 - level]!);
-    sizes.push((sum(steps, "count") / steps.length) * (sizes[level - 1] ?? 1));
+    const total = steps.reduce((sum, { count }) => sum + count, 0);
+    sizes.push((total / steps.length) * (sizes[level - 1] ?? 1));
   }
   return sizes;
 }
@@ -182,10 +167,4 @@ function rowsBetween(low: Way, high: Way, parting: number, sizes: readonly numbe
     rows += at === low.length - 1 ? beside : (beside - 1) * (sizes[low.length - 2 - at] ?? 1);
   }
   return rows;
-}
-
-function sum(steps: readonly Step[], field: "count" | "bytes"): number {
-  let total = 0;
-  for (const step of steps) total += step[field];
-  return total;
 }

@@ -74,11 +74,6 @@ export class TreeFill {
     this.#aim(probe.bytes, probe.length, probe.version);
   }
 
-  /** The current position, which you can pass to `begin` to resume. Valid until the next step. */
-  get place(): Probe {
-    return this.#look.probe;
-  }
-
   /**
    * Examines one leaf, and fills it if that is worthwhile.
    *

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { createRandom } from "@kvs/env";
 import { NEWEST_VERSION, Probe } from "../src/probe.ts";
-import { type RangeEstimate, RangeEstimator } from "../src/range-estimate.ts";
+import { RangeEstimator } from "../src/range-estimate.ts";
 import { MemoryPages } from "./memory-pages.ts";
 import { TestTree } from "./test-tree.ts";
 
@@ -12,7 +12,7 @@ function key(number: number): Uint8Array {
   return bytes;
 }
 
-function estimate(tree: TestTree, from: number, to: number): Promise<RangeEstimate> {
+function estimate(tree: TestTree, from: number, to: number): Promise<number> {
   const estimator = new RangeEstimator(tree.state, tree.pages, tree.pages.attempt);
   const at = (number: number): Probe => new Probe().set(key(number), 8, NEWEST_VERSION);
   return estimator.estimate(at(from), at(to));
@@ -33,9 +33,8 @@ test("an estimate is near the truth, for ranges of every size, with few frames t
       const to = from + (2 ** 32 - from) * random.nextFloat();
       const actual = numbers.filter((number) => number >= from && number < to).length;
       const found = await estimate(tree, from, to);
-      if (found.isExact) expect(found.rows).toBe(actual);
-      if (actual < 200) expect(Math.abs(found.rows - actual)).toBeLessThan(100);
-      else ratios.push(found.rows / actual);
+      if (actual < 200) expect(Math.abs(found - actual)).toBeLessThan(100);
+      else ratios.push(found / actual);
     }
     ratios.sort((a, b) => a - b);
     expect(ratios.length).toBeGreaterThan(30);
@@ -51,18 +50,18 @@ test("a range that crosses from one interior page into the next is estimated lik
 
   const found = [];
   for (let from = 0; from + width <= rows; from += width / 4)
-    found.push((await estimate(tree, from, from + width)).rows);
+    found.push(await estimate(tree, from, from + width));
 
   expect(found.filter((count) => Math.abs(count - width) > width / 4)).toEqual([]);
 });
 
 test("inside one leaf it is exact, and nothing lies in an empty range", async () => {
   const tree = new TestTree(new MemoryPages());
-  expect(await estimate(tree, 0, 100)).toEqual({ rows: 0, bytes: 0, isExact: true });
+  expect(await estimate(tree, 0, 100)).toBe(0);
   for (let number = 0; number < 20; number++) tree.insert(key(number), 1, new Uint8Array(10));
-  expect(await estimate(tree, 3, 9)).toMatchObject({ rows: 6, isExact: true });
-  expect(await estimate(tree, 9, 9)).toMatchObject({ rows: 0, isExact: true });
-  expect(await estimate(tree, 9, 3)).toMatchObject({ rows: 0 });
+  expect(await estimate(tree, 3, 9)).toBe(6);
+  expect(await estimate(tree, 9, 9)).toBe(0);
+  expect(await estimate(tree, 9, 3)).toBe(0);
 });
 
 test("a tree that grows and shrinks meanwhile is estimated, however rough", async () => {
@@ -85,7 +84,7 @@ test("a tree that grows and shrinks meanwhile is estimated, however rough", asyn
     });
     const at = (number: number): Probe => new Probe().set(key(number), 8, NEWEST_VERSION);
     const found = await estimator.estimate(at(10), at(rows - 10));
-    expect(found.rows).toBeGreaterThanOrEqual(0);
-    expect(Number.isSafeInteger(found.bytes)).toBe(true);
+    expect(found).toBeGreaterThanOrEqual(0);
+    expect(Number.isSafeInteger(found)).toBe(true);
   }
 });

@@ -80,20 +80,8 @@ export async function decodeExactInTurns(
 }
 
 /**
- * As `decodeDocument`, of an object, whose members go into one that has others: copying them there takes
- * as long again.
- */
-export function decodeObjectInto(
-  bytes: Uint8Array,
-  object: Record<string, DocumentValue>,
-): DocumentObject {
-  checkDocument(bytes);
-  assert(SHAPE_OF[bytes[0]!] === Shape.MAP, "members are those of an object");
-  return new CheckedDecoder(bytes).objectInto(object);
-}
-
-/**
- * As `decodeObjectInto`, to exact values.
+ * As `decodeExact`, of an object, whose members go into one that has others. Copying them there
+ * would take as long again.
  *
  * @param first Its names are no array indexes.
  * @returns `first`, or a `Map` that begins with its members if a plain object would change the order.
@@ -141,7 +129,7 @@ export class CheckedDecoder {
       case Shape.STRING:
         return this.#text();
       case Shape.MAP:
-        return this.#isExact ? this.exactObject(new DocumentBuilder()) : this.objectInto({});
+        return this.#isExact ? this.exactObject(new DocumentBuilder()) : this.#object();
       case Shape.ARRAY:
         return this.#array();
       case Shape.BYTES:
@@ -155,8 +143,8 @@ export class CheckedDecoder {
     }
   }
 
-  /** Decodes the object at the position, into one that may have other members. */
-  objectInto(object: Record<string, DocumentValue>): Record<string, DocumentValue> {
+  #object(): DocumentObject {
+    const object: Record<string, DocumentValue> = {};
     const count = this.length();
     for (let member = 0; member < count; member++) {
       const name = this.name();

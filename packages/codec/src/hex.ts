@@ -7,11 +7,11 @@ export function toHex(bytes: Uint8Array): string {
   return readHex(bytes, 0, bytes.length);
 }
 
-/** The bytes in [from, to) as lower-case hexadecimal digits, each byte first combined with `mask` by exclusive or. */
-export function readHex(bytes: Uint8Array, from: number, to: number, mask = 0): string {
-  if (to - from === OBJECT_ID_CODES.length / 2) return readObjectIdHex(bytes, from, mask);
+/** The bytes in [from, to) as lower-case hexadecimal digits. */
+export function readHex(bytes: Uint8Array, from: number, to: number): string {
+  if (to - from === OBJECT_ID_CODES.length / 2) return readObjectIdHex(bytes, from);
   const pairs: string[] = [];
-  for (let at = from; at < to; at++) pairs.push(DIGITS[bytes[at]! ^ mask]!);
+  for (let at = from; at < to; at++) pairs.push(DIGITS[bytes[at]!]!);
   // Adding the pairs one by one would leave a chain of strings, several times the size.
   return pairs.join("");
 }
@@ -20,9 +20,9 @@ export function readHex(bytes: Uint8Array, from: number, to: number, mask = 0): 
 const OBJECT_ID_CODES: number[] = Array.from({ length: 24 }, () => 0);
 
 /** Most documents have an ObjectId, and making its string in one call takes a third of the time. */
-function readObjectIdHex(bytes: Uint8Array, from: number, mask: number): string {
+function readObjectIdHex(bytes: Uint8Array, from: number): string {
   for (let at = 0; at < OBJECT_ID_CODES.length; at += 2) {
-    const byte = bytes[from + (at >>> 1)]! ^ mask;
+    const byte = bytes[from + (at >>> 1)]!;
     OBJECT_ID_CODES[at] = codeOf(byte >>> 4);
     OBJECT_ID_CODES[at + 1] = codeOf(byte & 0xf);
   }

@@ -19,12 +19,7 @@ export { crc32Range } from "./crc32.ts";
 export { FIRST_FORMAT, newestFormat, BASELINE_FORMAT, FORMAT_25 } from "./data-format.ts";
 export { DATE_MAX_MS, isDate, isoOf, toDate } from "./date-value.ts";
 export { digestOf } from "./digest.ts";
-export {
-  decodeExactAt,
-  decodeExactInTurns,
-  decodeExactInto,
-  decodeObjectInto,
-} from "./document-decode.ts";
+export { decodeExactAt, decodeExactInTurns, decodeExactInto } from "./document-decode.ts";
 export { encodeDocumentInto, tryEncodeWithout } from "./document-encode.ts";
 export {
   appendMembers,

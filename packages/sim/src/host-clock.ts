@@ -26,10 +26,6 @@ export class HostClock {
     this.#wallOffsetMs = Math.round(options.offsetMs) - options.uptimeMicros / 1000;
   }
 
-  get driftPpm(): number {
-    return this.#driftPpm;
-  }
-
   /** The oscillator's reading at a true moment. */
   localMicros(trueMicros: number): number {
     if (this.#stoppedAtMicros !== undefined) return this.#stoppedAtMicros;

@@ -12,7 +12,7 @@ import { type RowView, type StoreAccess } from "../rows/row-access.ts";
 import { type SlowQueryTable } from "../rows/slow-query-table.ts";
 import { type ReadFields } from "./read-fields.ts";
 import { rowFilterOf } from "./row-filter.ts";
-import { rowRange, storedDocument } from "../rows/rows.ts";
+import { storedDocument } from "../rows/rows.ts";
 
 /** What a read by `_id` finds in a time series, whose points are not stored under their ids. A query then reads a view instead. */
 export const NO_ID_INDEX = "no-id-index";
@@ -128,13 +128,6 @@ export class CollectionView {
     const found = this.rows.read(key, test);
     if (!(found instanceof Promise)) return found && storedDocument(key, found.value);
     return found.then((row) => row && storedDocument(key, row.value));
-  }
-
-  /** Every document, in the order of their ids, some at a time. */
-  async *walk(): AsyncGenerator<readonly StoredDocument[], void, undefined> {
-    for await (const rows of this.rows.walk(rowRange(this.space, undefined, undefined))) {
-      yield rows.map(({ key, value }) => storedDocument(key, value));
-    }
   }
 
   close(): void {

@@ -18,7 +18,7 @@ import {
   queryDocument,
 } from "@kvs/protocol/internal";
 import { describe, expect, test } from "vitest";
-import { firstMatchingIndex } from "../../src/language/filter/matching-index.ts";
+import { PositionFinder } from "../../src/language/filter/matching-index.ts";
 import { parseFilter } from "../../src/index.ts";
 import { newStorage, withDatabase } from "../fixture.ts";
 
@@ -228,7 +228,7 @@ test("a text of any length is searched", () =>
 test("the positional $ stands for the first element that a condition holds for", () => {
   const document = { a: [{ b: 1 }, { b: [2] }], n: [1, 2, 3, 4] };
   const position = (filter: object, path = "n"): unknown =>
-    firstMatchingIndex(parseFilter(filter), document, path);
+    new PositionFinder(parseFilter(filter), undefined).find(document, path);
 
   expect(position({ n: { $gt: 1, $lt: 4 } })).toBe(1);
   expect(position({ $or: [{ n: 7 }, { n: 3 }] })).toBe(2);

@@ -38,11 +38,6 @@ export class Applier {
     return !this.#turn.isHeld && this.#point.index === index;
   }
 
-  /** The last entry that the state machine took in. */
-  get point(): LogPoint {
-    return this.#point;
-  }
-
   /**
    * Applies the batches of one Ready; `applied` is told of each slice.
    *

@@ -17,7 +17,6 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 export class Segment {
   readonly id: number;
   readonly size: number;
-  readonly checksum: number;
   readonly leafCount: number;
   readonly #pages = new Map<number, CachedPage>();
 
@@ -25,7 +24,6 @@ export class Segment {
   constructor(info: SegmentInfo, pages: readonly SegmentPage[] = []) {
     this.id = info.id;
     this.size = info.size;
-    this.checksum = info.checksum;
     this.leafCount = info.pageCounts[Part.leaves]!;
     for (const { part, page, bytes } of pages) {
       this.#pages.set(slotOf(part, page), { value: bytes, bytes: bytes.length, isUsed: true });

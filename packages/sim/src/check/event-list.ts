@@ -11,7 +11,6 @@ import { type TimedOperation } from "./model.ts";
  */
 export class EventList {
   readonly requiredCount: number;
-  readonly optionalCount: number;
   /** The end of the list of required events. */
   readonly requiredEnd: number;
   /** The end of the list of optional calls. */
@@ -33,7 +32,6 @@ export class EventList {
     optional: readonly TimedOperation<unknown>[],
   ) {
     this.requiredCount = required.length;
-    this.optionalCount = optional.length;
     this.requiredEnd = 2 * required.length;
     this.optionalEnd = optional.length;
     this.#rank = new Int32Array(this.requiredEnd);

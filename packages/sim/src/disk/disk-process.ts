@@ -89,10 +89,6 @@ export class DiskProcess {
     this.verdicts = new VerdictSource(context.plan, context.random);
   }
 
-  get isDead(): boolean {
-    return this.#isDead;
-  }
-
   /** Starts a call. Its promise never settles if the process dies first. */
   perform<T>(request: DiskRequest<T>): Promise<T> {
     return new Promise((resolve, reject) => {

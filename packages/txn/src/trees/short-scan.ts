@@ -76,7 +76,7 @@ export class ShortScan {
     const estimator = new RangeEstimator(tree, pager, (body) => pager.attempt(body));
     const from = new Probe().set(gte, gte.length, NEWEST_VERSION);
     const to = new Probe().set(lt, lt.length, NEWEST_VERSION);
-    return estimator.estimate(from, to).then(({ rows }) => Math.max(rows, seen));
+    return estimator.estimate(from, to).then((rows) => Math.max(rows, seen));
   }
 
   /** See `Store.drawKey`. */

@@ -6,29 +6,6 @@ import { type FilterNode, type ValueTest } from "./filter-node.ts";
 import { type SlicedFilter } from "./sliced-filter.ts";
 import { isArray, isObject } from "./value-kind.ts";
 
-/**
- * The position that the positional `$` stands for, in a document that matches the filter: that of the first element
- * that satisfies a condition. `undefined` if no condition holds because of one element.
- *
- * Of several conditions the one counts that MongoDB tests last. Negations and alternatives give no position. Unlike in
- * MongoDB, a condition on the array at `arrayPath` wins over those on other arrays.
- */
-export function firstMatchingIndex(
-  node: FilterNode,
-  document: AnyDocument,
-  arrayPath: string,
-  collation?: Collation,
-): number | undefined {
-  let finder = FINDERS.get(node);
-  if (finder === undefined || finder.collation !== collation) {
-    FINDERS.set(node, (finder = new PositionFinder(node, collation)));
-  }
-  return finder.find(document, arrayPath);
-}
-
-/** An update asks about many documents with one filter, whose conditions are compiled once. */
-const FINDERS = new WeakMap<FilterNode, PositionFinder>();
-
 type FieldNode = Extract<FilterNode, { type: "field" }>;
 
 /** The path of a condition. Only its names before `indexesEnd` may stand for positions. */
@@ -61,7 +38,13 @@ const SUBJECTS: Record<
   list: (element) => [element],
 };
 
-/** `firstMatchingIndex` for one filter. */
+/**
+ * Finds the position that the positional `$` stands for, in a document that matches the filter: that of the first element
+ * that satisfies a condition. `undefined` if no condition holds because of one element.
+ *
+ * Of several conditions the one counts that MongoDB tests last. Negations and alternatives give no position. Unlike in
+ * MongoDB, a condition on the array at `arrayPath` wins over those on other arrays.
+ */
 export class PositionFinder {
   readonly collation: Collation | undefined;
   /** The paths of the conditions. */

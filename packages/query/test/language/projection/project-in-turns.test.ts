@@ -1,9 +1,4 @@
-import {
-  type DocumentObject,
-  decodeDocument,
-  decodeObjectInto,
-  encodeDocument,
-} from "@kvs/codec/internal";
+import { type DocumentObject, decodeDocument, encodeDocument } from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
@@ -20,7 +15,10 @@ async function project(
   wait = (): undefined => undefined,
 ): Promise<[Uint8Array, Uint8Array]> {
   const [projection, data] = [parseProjection(fields), encodeDocument(given)];
-  const whole = applyProjection(projection, decodeObjectInto(data, { _id: "x" }));
+  const whole = applyProjection(projection, {
+    _id: "x",
+    ...(decodeDocument(data) as DocumentObject),
+  });
   return [
     await projectStored(projection, { id: "x", data }, { wait, shortDocument }),
     encodeDocument(whole),

@@ -1,4 +1,9 @@
-import { decodeExactInto, decodeObjectInto, encodeDocument } from "@kvs/codec/internal";
+import {
+  type DocumentObject,
+  decodeDocument,
+  decodeExactInto,
+  encodeDocument,
+} from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
@@ -41,7 +46,8 @@ const projections = fc
 test("selected members are those of the projected document, in its order and with its types", () => {
   fc.assert(
     fc.property(stored, projections, (given, projection) => {
-      const plain = applyProjection(projection, decodeObjectInto(given.data, headOf(given)));
+      const members = decodeDocument(given.data) as DocumentObject;
+      const plain = applyProjection(projection, { ...headOf(given), ...members });
       const exact = applyProjection(projection, decodeExactInto(given.data, headOf(given)));
 
       expect(encodeDocument(selectedObject(projection, given))).toEqual(encodeDocument(plain));

@@ -3,7 +3,7 @@ import { finish } from "@kvs/env/internal";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { repeats } from "../../../../../tools/toolchain/seeds.ts";
-import { firstMatchingIndex } from "../../../src/language/filter/matching-index.ts";
+import { PositionFinder } from "../../../src/language/filter/matching-index.ts";
 import { parseFilter } from "../../../src/language/filter/parse-filter.ts";
 import { Effort } from "../../../src/language/update/effort.ts";
 import { DECODED_ELEMENTS } from "../../../src/language/update/element-test.ts";
@@ -46,7 +46,7 @@ test("the position of $ in an encoded document is that in the decoded one", () =
       const decoded = decodeExact(document) as AnyDocument;
       const expected = ["a", "o.a"].map((path) => [
         path,
-        firstMatchingIndex(filter, decoded, path),
+        new PositionFinder(filter, undefined).find(decoded, path),
       ]);
       expect([...(found as Map<string, unknown>)]).toEqual(expected);
     }),
