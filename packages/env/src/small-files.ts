@@ -2,13 +2,17 @@
 import { type Disk, readFullyAt, writeFullyAt } from "./disk.ts";
 import { type Environment } from "./environment.ts";
 
-/** The content of a file, or `undefined` if it does not exist. */
-export async function readFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+/** The content of a file, up to `bytesMax`, or `undefined` if the file does not exist. */
+export async function readFile(
+  disk: Disk,
+  path: string,
+  bytesMax?: number,
+): Promise<Uint8Array | undefined> {
   const stat = await disk.stat(path);
   if (stat === undefined) return undefined;
   const file = await disk.open(path, { readOnly: true });
   try {
-    const bytes = new Uint8Array(stat.sizeBytes);
+    const bytes = new Uint8Array(bytesMax ?? stat.sizeBytes);
     return bytes.subarray(0, await readFullyAt(file, bytes, 0));
   } finally {
     await file.close();

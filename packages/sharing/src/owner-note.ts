@@ -7,13 +7,7 @@
  * owner survives a crash. A reader that finds it torn looks again.
  */
 import { ByteReader, ByteWriter, crc32, decodeDocument, encodeDocument } from "@kvs/codec";
-import {
-  type Disk,
-  type KeyContext,
-  isKvsError,
-  readFullyAt,
-  writeFullyAt,
-} from "@kvs/env/internal";
+import { type Disk, type KeyContext, isKvsError, readFile, writeFullyAt } from "@kvs/env/internal";
 
 export interface OwnerNote {
   /** A copy of the folder has a copy of the note, which leads to the owner of the original. */
@@ -54,12 +48,10 @@ export async function writeNote(disk: Disk, folder: string, note: OwnerNote): Pr
 
 /** @returns `undefined` if there is none, or it is being written. @throws {KvsError} errors of the disk. */
 export async function readNote(disk: Disk, folder: string): Promise<OwnerNote | undefined> {
-  const path = sharedPaths(folder).note;
-  if ((await disk.stat(path)) === undefined) return undefined;
-  const file = await disk.open(path, { readOnly: true });
+  const bytes = await readFile(disk, sharedPaths(folder).note, NOTE_BYTES_MAX);
+  if (bytes === undefined) return undefined;
   try {
-    const bytes = new Uint8Array(NOTE_BYTES_MAX);
-    const reader = new ByteReader(bytes, 0, await readFullyAt(file, bytes, 0));
+    const reader = new ByteReader(bytes);
     const checksum = reader.u32();
     const document = reader.bytes(reader.varint());
     if (checksum !== crc32(document)) return undefined;
@@ -67,7 +59,5 @@ export async function readNote(disk: Disk, folder: string): Promise<OwnerNote | 
   } catch (error) {
     if (isKvsError(error) && error.code.startsWith("CODEC_")) return undefined;
     throw error;
-  } finally {
-    await file.close();
   }
 }

@@ -23,7 +23,7 @@
  * Source: Rebello et al., "Can Applications Recover from fsync Failures?" (USENIX ATC 2020).
  */
 import { crc32 } from "@kvs/codec";
-import { type Environment, type File, assert, readFullyAt, writeFullyAt } from "@kvs/env/internal";
+import { type Environment, type File, assert, readFile, writeFullyAt } from "@kvs/env/internal";
 import {
   MARK,
   NEW_REPAIR_NAME,
@@ -73,16 +73,9 @@ export async function finishRepair(environment: Environment, segments: SegmentSe
     await applyRepairInLog(segments, inLog);
   }
   const path = pathIn(segments.directory, REPAIR_NAME);
-  if ((await environment.disk.stat(path)) === undefined) return;
-  const file = await environment.disk.open(path, { readOnly: true });
-  let repair: ReturnType<typeof decodeRepair>;
-  try {
-    const bytes = new Uint8Array(await file.size());
-    const count = await readFullyAt(file, bytes, 0);
-    repair = decodeRepair(bytes.subarray(0, count), segments.identity.logId);
-  } finally {
-    await file.close();
-  }
+  const bytes = await readFile(environment.disk, path);
+  if (bytes === undefined) return;
+  const repair = decodeRepair(bytes, segments.identity.logId);
   if (repair === "done") {
     environment.hooks.probe("wal.repair-marked");
     await forgetRepair(environment, segments);

@@ -1,7 +1,6 @@
-import { ignoreFailure } from "@kvs/env/internal";
+import { ignoreFailure, readFile } from "@kvs/env/internal";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { replaceFile } from "@kvs/txn/internal";
-import { readSmallFile } from "../base/read-small-file.ts";
 import { CLUSTER_DATABASE } from "../replication/membership/membership-store.ts";
 import { REPAIR_KEY } from "../replication/repair-permit.ts";
 import { withoutNames } from "./run-report.ts";
@@ -38,7 +37,7 @@ export class Ledger {
   /** Reads the file of a single server. @throws {KvsError} errors of the disk. */
   async load(): Promise<void> {
     const { environment, file } = this.#node;
-    const bytes = await readSmallFile(environment.disk, file.pathOf(FILE), FILE_BYTES_MAX);
+    const bytes = await readFile(environment.disk, file.pathOf(FILE), FILE_BYTES_MAX);
     if (bytes !== undefined) this.#local = readRowFile(bytes);
   }
 

@@ -14,7 +14,7 @@
  *    copy lacks the standby's newest commits.
  */
 import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
-import { type Environment, TurnBudget, readFullyAt } from "@kvs/env/internal";
+import { type Environment, TurnBudget, readFile } from "@kvs/env/internal";
 import { type Store, type Timestamp, findLogEnd, replaceFile } from "@kvs/txn/internal";
 import { HISTORY_ROW } from "../../indexes/stored-timelines.ts";
 import { KeyFollower } from "../key-follower.ts";
@@ -119,13 +119,6 @@ export async function takeProgramFork(
 }
 
 async function readNote({ disk }: Environment, path: string): Promise<string | undefined> {
-  if ((await disk.stat(path)) === undefined) return undefined;
-  const file = await disk.open(path, { readOnly: true });
-  try {
-    const bytes = new Uint8Array(NOTE_BYTES_MAX);
-    const note = bytes.subarray(0, await readFullyAt(file, bytes, 0));
-    return note.every((byte) => byte < 128) ? decodeUtf8(note) : undefined;
-  } finally {
-    await file.close();
-  }
+  const note = await readFile(disk, path, NOTE_BYTES_MAX);
+  return note?.every((byte) => byte < 128) === true ? decodeUtf8(note) : undefined;
 }

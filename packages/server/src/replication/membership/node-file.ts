@@ -1,9 +1,8 @@
 import { FIRST_FORMAT, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec/internal";
-import { type Environment, KvsError, Mutex, assert, isKvsError } from "@kvs/env/internal";
+import { type Environment, KvsError, Mutex, assert, isKvsError, readFile } from "@kvs/env/internal";
 import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type StoreOptions, baselineFormat, makeDirectory, replaceFile } from "@kvs/txn/internal";
 import * as z from "zod/mini";
-import { readSmallFile } from "../../base/read-small-file.ts";
 import { serverError } from "../../base/server-error.ts";
 import { type NextRole, type SiteRecord } from "../../timelines/site-record.ts";
 import { NEXT_ROLE, SITE_RECORD } from "../../timelines/site-schemas.ts";
@@ -450,7 +449,7 @@ function checksumOf(text: string): string {
 }
 
 async function read({ disk, hooks }: Environment, path: string): Promise<Content | undefined> {
-  const bytes = await readSmallFile(disk, path, BYTES_MAX);
+  const bytes = await readFile(disk, path, BYTES_MAX);
   return bytes && parse(bytes, path, newestFormat(hooks));
 }
 
