@@ -1,12 +1,17 @@
 import { parseConnectionUrl } from "@kvs/client/internal";
-import { type ClientTls, type Environment, isKvsError, withoutCode } from "@kvs/env/internal";
+import {
+  type ClientTls,
+  type Environment,
+  isKvsError,
+  isLoopback,
+  withoutCode,
+} from "@kvs/env/internal";
 import {
   type NetworkTls,
   NodeSource,
   type OtherSite,
   type SourceLogin,
   addressOf,
-  isLoopback,
   parseClusterNodes,
 } from "@kvs/server/internal";
 import { backupKeysOf } from "./load-backup.ts";

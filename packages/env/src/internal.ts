@@ -41,6 +41,7 @@ export { closestName } from "./closest-name.ts";
 export { CompressedConnection } from "./compressed-connection.ts";
 export { CopyOnWriteDisk } from "./copy-on-write-disk.ts";
 export { describeValue, quote } from "./describe-value.ts";
+export { DISK_ADVICE, RETRYABLE_DISK_CODES } from "./disk-advice.ts";
 export { parentOf, syncParents, readFullyAt, readFullyAtSync, writeFullyAt } from "./disk.ts";
 export { durationMsOf } from "./duration.ts";
 export { endable } from "./endable.ts";
@@ -52,6 +53,7 @@ export { FreshSet } from "./fresh-set.ts";
 export { hashesOf } from "./hashes.ts";
 export { ignoreFailure } from "./ignore-failure.ts";
 export { INDEX_CACHES_BYTES } from "./index-caches.ts";
+export { isLoopback } from "./is-loopback.ts";
 export { withoutCode } from "./kvs-error.ts";
 export { sharedLastId } from "./last-id.ts";
 export {
@@ -64,7 +66,7 @@ export {
 export { NonceSequence } from "./nonce-sequence.ts";
 export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
 export { POOLS, poolSize } from "./pools.ts";
-export { pick, randomId, shuffle } from "./random.ts";
+export { WordRandom, pick, randomId, shuffle } from "./random.ts";
 export { RELEASE } from "./release.ts";
 export { Semaphore, type Slot } from "./semaphore.ts";
 export { parseShortcuts, shortcutNames, shortcutsOf } from "./shortcuts.ts";

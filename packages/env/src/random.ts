@@ -41,7 +41,30 @@ export function createRandom(seed: Seed): Random {
   return new Xoshiro128(seed >>> 0, Math.floor(seed / 0x1_0000_0000));
 }
 
-class Xoshiro128 implements Random {
+/** Derives integers, fractions and chances from `nextUint32`, for a generator to extend. */
+export abstract class WordRandom {
+  abstract nextUint32(): number;
+
+  below(bound: number): number {
+    assert(Number.isInteger(bound) && bound >= 1 && bound <= 0x1_0000_0000, "1 <= bound <= 2^32");
+    const usable = 0x1_0000_0000 - (0x1_0000_0000 % bound); // reject the uneven rest
+    let drawn = this.nextUint32();
+    while (drawn >= usable) drawn = this.nextUint32();
+    return drawn % bound;
+  }
+
+  nextFloat(): number {
+    const high = this.nextUint32() >>> 5;
+    const low = this.nextUint32() >>> 6;
+    return (high * 0x400_0000 + low) / 0x20_0000_0000_0000;
+  }
+
+  chance(probability: number): boolean {
+    return this.nextFloat() < probability;
+  }
+}
+
+class Xoshiro128 extends WordRandom implements Random {
   readonly #low: number;
   readonly #high: number;
   #a: number;
@@ -50,6 +73,7 @@ class Xoshiro128 implements Random {
   #d: number;
 
   constructor(low: number, high: number) {
+    super();
     this.#low = low;
     this.#high = high;
     this.#a = mix(low + 0x9e3779b9);
@@ -70,24 +94,6 @@ class Xoshiro128 implements Random {
     this.#c ^= shifted;
     this.#d = (this.#d << 11) | (this.#d >>> 21);
     return result;
-  }
-
-  below(bound: number): number {
-    assert(Number.isInteger(bound) && bound >= 1 && bound <= 0x1_0000_0000, "1 <= bound <= 2^32");
-    const usable = 0x1_0000_0000 - (0x1_0000_0000 % bound); // reject the uneven rest
-    let drawn = this.nextUint32();
-    while (drawn >= usable) drawn = this.nextUint32();
-    return drawn % bound;
-  }
-
-  nextFloat(): number {
-    const high = this.nextUint32() >>> 5;
-    const low = this.nextUint32() >>> 6;
-    return (high * 0x400_0000 + low) / 0x20_0000_0000_0000;
-  }
-
-  chance(probability: number): boolean {
-    return this.nextFloat() < probability;
   }
 
   fill(target: Uint8Array): Uint8Array {

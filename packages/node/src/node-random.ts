@@ -1,4 +1,4 @@
-import { type Random, assert } from "@kvs/env/internal";
+import { type Random, WordRandom, assert } from "@kvs/env/internal";
 import { randomFillSync } from "node:crypto";
 
 /** Bytes drawn from the generator at once: a call for four bytes costs as much as for these. */
@@ -14,7 +14,7 @@ const NONCE_BYTES_MAX = 18;
  *
  * Cost: about 10 ns a draw; one system call for each 4 KiB.
  */
-export class NodeRandom implements Random {
+export class NodeRandom extends WordRandom implements Random {
   readonly #pool = new Uint32Array(POOL_BYTES / 4);
   #next = this.#pool.length;
 
@@ -23,24 +23,6 @@ export class NodeRandom implements Random {
     const drawn = this.#pool[this.#next]!;
     this.#pool[this.#next++] = 0;
     return drawn;
-  }
-
-  below(bound: number): number {
-    assert(Number.isInteger(bound) && bound >= 1 && bound <= 0x1_0000_0000, "1 <= bound <= 2^32");
-    const usable = 0x1_0000_0000 - (0x1_0000_0000 % bound); // reject the uneven rest
-    let drawn = this.nextUint32();
-    while (drawn >= usable) drawn = this.nextUint32();
-    return drawn % bound;
-  }
-
-  nextFloat(): number {
-    const high = this.nextUint32() >>> 5;
-    const low = this.nextUint32() >>> 6;
-    return (high * 0x400_0000 + low) / 0x20_0000_0000_0000;
-  }
-
-  chance(probability: number): boolean {
-    return this.nextFloat() < probability;
   }
 
   fill(target: Uint8Array): Uint8Array {

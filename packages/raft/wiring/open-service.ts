@@ -1,3 +1,4 @@
+import { isLoopback } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import {
   checkServiceOptions,
@@ -9,8 +10,6 @@ import { type Service } from "../src/service/service.ts";
 import { startService } from "../src/service/start-service.ts";
 import { invalidOptions } from "../src/core/raft-error.ts";
 import { checkCertificate } from "./check-certificate.ts";
-
-const LOOPBACK = /^(?:localhost|::1|127(?:\.\d{1,3}){3})$/u;
 
 /** A node must not stop in silence. */
 const ERROR_LOGGER: ServiceLogger = {
@@ -65,7 +64,7 @@ export function recoverService(path: string): Promise<ServiceRecovery> {
 }
 
 function requireLoopback(host: string): void {
-  if (LOOPBACK.test(host)) return;
+  if (isLoopback(host)) return;
   throw invalidOptions(
     `a node that listens on ${host} must have the option "tls", or anybody who reaches its port can ` +
       'read and change its state; on a trusted network, pass "insecure: true"',

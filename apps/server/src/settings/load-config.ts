@@ -1,12 +1,7 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
-import { KvsError, closestName, isKvsError, withoutCode } from "@kvs/env/internal";
-import {
-  WIDE_AREA_ELECTION_TIMEOUT_MS,
-  addressOf,
-  isLoopback,
-  parseClusterNodes,
-} from "@kvs/server/internal";
+import { KvsError, closestName, isKvsError, isLoopback, withoutCode } from "@kvs/env/internal";
+import { WIDE_AREA_ELECTION_TIMEOUT_MS, addressOf, parseClusterNodes } from "@kvs/server/internal";
 import type * as Yaml from "yaml";
 import { contradictions } from "./contradictions.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";

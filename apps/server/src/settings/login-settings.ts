@@ -1,10 +1,10 @@
+import { isLoopback } from "@kvs/env/internal";
 import { readFile } from "node:fs/promises";
 import { badArgument } from "@kvs/protocol/internal";
 import {
   type JwtOptions,
   type LoginMode,
   type LoginOptions,
-  isLoopback,
   parseJwtKeys,
 } from "@kvs/server/internal";
 import * as z from "zod/mini";

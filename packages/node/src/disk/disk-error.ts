@@ -1,4 +1,10 @@
-import { type DiskErrorCode, KvsError, type Outcome } from "@kvs/env";
+import {
+  DISK_ADVICE,
+  type DiskErrorCode,
+  KvsError,
+  type Outcome,
+  RETRYABLE_DISK_CODES,
+} from "@kvs/env/internal";
 import { isError } from "../is-error.ts";
 
 /** What the system's error names mean here; any other is `DISK_IO`. */
@@ -19,30 +25,9 @@ const CODES: ReadonlyMap<string, DiskErrorCode> = new Map([
   ["ENOTEMPTY", "DISK_NOT_EMPTY"],
 ]);
 
-const ADVICE: Readonly<Record<DiskErrorCode, string>> = {
-  DISK_NOT_FOUND: "no such file or directory: check the path",
-  DISK_EXISTS: "the path already exists: choose another, or remove the existing file or directory",
-  DISK_DENIED: "access was denied: check the file's owner, permissions and type",
-  DISK_FULL: "no space is left, or a quota or size limit is reached: free space, then try again",
-  DISK_IO: "the device or file system failed: check the kernel log",
-  DISK_SYNC_FAILED:
-    "recent writes may not have reached the disk: close and reopen the store to recover from the log",
-  DISK_READ_ONLY: "the file or its file system is read-only: open or mount it for writing",
-  DISK_TOO_MANY_FILES: "too many files are open: raise the limit (ulimit -n)",
-  DISK_LOCKED: "another process is using it: stop that process first",
-  DISK_LOCK_LOST:
-    "the lock file was removed or replaced, or another process took the lock: " +
-    "close the store, check for such a process, and reopen the store",
-  DISK_LOCK_UNRELIABLE: "file locks do not keep other processes out: use a local disk",
-  DISK_NOT_EMPTY: "the directory is not empty: remove its contents first",
-  DISK_CLOSED: "the file has already been closed: open it again",
-};
-
 /** Windows reports a file in use as EBUSY or as EPERM, which is also its word for missing permissions. */
 const HELD_ADVICE =
   "another program has it open, or permissions are missing: close that program, or exclude the folder from virus scans and file syncing";
-
-const RETRYABLE: readonly DiskErrorCode[] = ["DISK_FULL", "DISK_TOO_MANY_FILES"];
 
 /** Where an error came from. */
 export interface DiskFault {
@@ -63,10 +48,10 @@ export function diskError(
 ): KvsError<DiskErrorCode> {
   const errno = errnoOf(cause);
   const system = errno === undefined ? "" : ` (${errno})`;
-  const message = `cannot ${fault.operation} "${fault.path}"${system}; ${fault.advice ?? ADVICE[code]}`;
+  const message = `cannot ${fault.operation} "${fault.path}"${system}; ${fault.advice ?? DISK_ADVICE[code]}`;
   return new KvsError(code, message, {
     outcome: fault.outcome ?? "none",
-    retryable: RETRYABLE.includes(code),
+    retryable: RETRYABLE_DISK_CODES.includes(code),
     details: {
       path: fault.path,
       operation: fault.operation,

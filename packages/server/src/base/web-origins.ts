@@ -19,9 +19,8 @@
  * Sources: RFC 6455, 10.2; Fetch Standard, "append a request `Origin` header" and "HTTP-network-or-cache
  * fetch"; W3C, Fetch Metadata Request Headers, 3.
  */
-import { type HttpRequest } from "@kvs/env";
+import { type HttpRequest, isLoopback } from "@kvs/env/internal";
 import { protocolError } from "@kvs/protocol/internal";
-import { isLoopback } from "./is-loopback.ts";
 
 type Headers = ReadonlyMap<string, string>;
 

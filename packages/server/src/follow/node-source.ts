@@ -7,6 +7,7 @@ import {
   hashesOf,
   ignoreFailure,
   isKvsError,
+  isLoopback,
   throwIfCanceled,
 } from "@kvs/env/internal";
 import {
@@ -23,7 +24,6 @@ import {
   saltPassword,
   scramNonce,
 } from "@kvs/protocol/internal";
-import { isLoopback } from "../base/is-loopback.ts";
 import { type Position } from "../timelines/history.ts";
 import {
   type CommitPage,

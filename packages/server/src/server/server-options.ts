@@ -1,4 +1,4 @@
-import { type CompressionMethod, type MemoryBudget, assert } from "@kvs/env/internal";
+import { type CompressionMethod, type MemoryBudget, assert, isLoopback } from "@kvs/env/internal";
 import {
   type Authorize,
   type CallerLimits,
@@ -9,7 +9,6 @@ import {
   type ProgramDiagnostics,
 } from "@kvs/protocol/internal";
 import { type AuditOptions } from "../audit/audit-log.ts";
-import { isLoopback } from "../base/is-loopback.ts";
 import { type MetricFamily } from "../base/metrics.ts";
 import { type PeerListener } from "../base/peer-listener.ts";
 import { serverError } from "../base/server-error.ts";

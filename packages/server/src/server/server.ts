@@ -10,6 +10,7 @@ import {
   type Timer,
   TurnBudget,
   assert,
+  isLoopback,
   sleep,
 } from "@kvs/env/internal";
 import {
@@ -23,7 +24,6 @@ import { Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { auditGuard } from "../audit/audit-guard.ts";
 import { AuditLog } from "../audit/audit-log.ts";
-import { isLoopback } from "../base/is-loopback.ts";
 import { type MetricFamily, formatMetrics } from "../base/metrics.ts";
 import { type PeerListener } from "../base/peer-listener.ts";
 import { type Service } from "../base/service.ts";

@@ -1,8 +1,7 @@
 import { decodeUtf8, encodeDocument } from "@kvs/codec/internal";
-import { type HttpResponse } from "@kvs/env";
+import { type HttpResponse, isLoopback } from "@kvs/env/internal";
 import { type DatabaseProvider, RequestCode } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { isLoopback } from "../../src/base/is-loopback.ts";
 import { type HealthProbe } from "../../src/observe/health.ts";
 import { Server } from "../../src/server/server.ts";
 import { resolveOptions } from "../../src/server/server-options.ts";
