@@ -18,7 +18,7 @@ import { type CorruptionReason } from "./pager-error.ts";
 
 /** Pages read at a time: 256 KiB. */
 const READ_PAGES = 64;
-/** Problems listed one by one; the rest is counted. */
+/** The most problems that a report lists. */
 const PROBLEMS_MAX = 1000;
 
 /** A problem found in a page file. */
@@ -51,34 +51,20 @@ export interface VerifyOptions {
 export interface PageFileReport {
   /** The file's header, read from an intact copy. */
   readonly header: PageFileHeader;
-  readonly pageCount: number;
-  /** The number of bytes after the last whole page. A crash while the file grows can leave some. */
-  readonly trailingBytes: number;
-  /** The number of pages that the bitmaps mark as used, including headers and bitmap pages. */
-  readonly usedPages: number;
-  /** The number of pages that the bitmaps mark as free. */
-  readonly freePages: number;
-  /** The number of pages whose bitmap page cannot be read, so that their use is unknown. */
-  readonly unknownPages: number;
-  /** The number of used pages for each encryption key id. Id 0 counts unencrypted pages. */
-  readonly usedByKey: ReadonlyMap<number, number>;
-  /** The number of free pages that still hold intact old contents, for each encryption key id. */
-  readonly freeByKey: ReadonlyMap<number, number>;
   /** The first 1,000 problems, in page order. */
   readonly problems: readonly PageProblem[];
-  readonly problemCount: number;
 }
 
 /**
  * Reads a whole page file, and verifies the checksum, page id and file id of every page that the
  * bitmaps mark as used. With keys, it also authenticates those pages. It does not interpret their
- * contents. Free pages may hold anything, even damaged data, so it only reports their keys.
+ * contents. Free pages may hold anything, even damaged data, so it does not read them.
  *
  * The file must not be open for writing. If it was not closed cleanly (`header.isClean`), it is
  * complete only together with its log, and may lack pages that the log holds.
  *
- * Without keys, the bitmaps of an encrypted file cannot be read, and its pages count as
- * `unknownPages`.
+ * Without keys, the bitmaps of an encrypted file cannot be read, so only its headers and bitmap
+ * pages are verified.
  *
  * @returns `undefined` if there is no such file.
  * @throws {KvsError} `PAGER_NO_HEADER`, `PAGER_UNKNOWN_VERSION`; disk errors, except that `DISK_IO`
@@ -95,11 +81,8 @@ export async function verifyPages(
   const sealer = new PageSealer(environment, { path, owner, keys: options.keys });
   const file = await environment.disk.open(path, { readOnly: true });
   try {
-    const sizeBytes = await file.size();
     const isKeyed = options.keys !== undefined;
-    const check = new PageFileCheck({ file, header, sealer, isKeyed, sizeBytes });
-    await check.run();
-    return check.report();
+    return { header, problems: await new PageFileCheck({ file, header, sealer, isKeyed }).run() };
   } finally {
     await file.close();
   }
@@ -110,58 +93,31 @@ interface CheckDependencies {
   readonly header: PageFileHeader;
   readonly sealer: PageSealer;
   readonly isKeyed: boolean;
-  readonly sizeBytes: number;
 }
 
 class PageFileCheck {
   readonly #deps: CheckDependencies;
-  readonly #pageCount: number;
   readonly #problems: PageProblem[] = [];
-  #problemCount = 0;
-  #usedPages = 0;
-  #freePages = 0;
-  #unknownPages = 0;
-  readonly #usedByKey: Map<number, number> = new Map();
-  readonly #freeByKey: Map<number, number> = new Map();
   readonly #buffer: Uint8Array = new Uint8Array(READ_PAGES * PAGE_BYTES);
   readonly #bitmap: Uint8Array = new Uint8Array(PAGE_BYTES);
 
   constructor(deps: CheckDependencies) {
     this.#deps = deps;
-    this.#pageCount = Math.floor(deps.sizeBytes / PAGE_BYTES);
   }
 
-  report(): PageFileReport {
-    return {
-      header: this.#deps.header,
-      pageCount: this.#pageCount,
-      trailingBytes: this.#deps.sizeBytes % PAGE_BYTES,
-      usedPages: this.#usedPages,
-      freePages: this.#freePages,
-      unknownPages: this.#unknownPages,
-      usedByKey: this.#usedByKey,
-      freeByKey: this.#freeByKey,
-      problems: this.#problems,
-      problemCount: this.#problemCount,
-    };
-  }
-
-  async run(): Promise<void> {
+  async run(): Promise<readonly PageProblem[]> {
     const { regionCount } = this.#deps.header;
     if (regionCount === 0) await this.#checkUsed(0, HEADER_COPIES);
     for (let region = 0; region < regionCount; region++) {
       await this.#checkRegion(region * BITMAP_BITS);
     }
-    const known = Math.max(regionCount * BITMAP_BITS, HEADER_COPIES);
-    await this.#checkFree(known, this.#pageCount - known);
+    return this.#problems;
   }
 
   async #checkRegion(from: number): Promise<void> {
     const id = from + FIRST_BITMAP_PAGE;
     if (!(await this.#readBitmap(id))) {
-      const own = from === 0 ? HEADER_COPIES + 1 : 1;
       if (from === 0) await this.#checkUsed(0, HEADER_COPIES);
-      this.#unknownPages += Math.max(0, Math.min(BITMAP_BITS, this.#pageCount - from) - own);
       return;
     }
     const view = PageView.of(this.#bitmap);
@@ -171,7 +127,6 @@ class PageFileCheck {
       let end = bit + 1;
       while (end < BITMAP_BITS && end - bit < READ_PAGES && hasBit(view, end) === isUsed) end++;
       if (isUsed) await this.#checkUsed(from + bit, end - bit);
-      else await this.#checkFree(from + bit, Math.min(end - bit, this.#pageCount - from - bit));
       bit = end;
     }
   }
@@ -205,31 +160,11 @@ class PageFileCheck {
       for (let page = 0; page < count; page++) await this.#checkUsed(first + page, 1);
       return;
     }
-    this.#usedPages += count;
     for (let page = 0; page < count; page++) {
       const from = page * PAGE_BYTES;
       const bytes = target.subarray(from, Math.max(from, Math.min(from + PAGE_BYTES, read)));
-      const key = bytes.length === PAGE_BYTES ? sealedKeyOf(bytes) : 0;
       const fault = read < 0 ? UNREADABLE : this.#faultOf(bytes, first + page);
-      if (fault === undefined) addOne(this.#usedByKey, key);
-      else this.#note(first + page, fault.reason, fault.expected, fault.found);
-    }
-  }
-
-  /** Notes the keys of what free pages still hold. */
-  async #checkFree(first: number, count: number): Promise<void> {
-    for (let done = 0; done < count; done += READ_PAGES) {
-      const pages = Math.min(READ_PAGES, count - done);
-      this.#freePages += pages;
-      const target = this.#buffer.subarray(0, pages * PAGE_BYTES);
-      const read = await this.#read(target, first + done);
-      for (let from = 0; from + PAGE_BYTES <= read; from += PAGE_BYTES) {
-        const bytes = target.subarray(from, from + PAGE_BYTES);
-        const id = (first + done + from / PAGE_BYTES) as PageId;
-        const { fileId } = this.#deps.header;
-        if (findPageFault(bytes, { id, fileId }) !== undefined) continue;
-        addOne(this.#freeByKey, sealedKeyOf(bytes));
-      }
+      if (fault !== undefined) this.#note(first + page, fault.reason, fault.expected, fault.found);
     }
   }
 
@@ -262,14 +197,9 @@ class PageFileCheck {
   }
 
   #note(page: number, reason: PageProblem["reason"], expected: number, found: number): void {
-    this.#problemCount++;
     if (this.#problems.length === PROBLEMS_MAX) return;
     this.#problems.push({ page, offset: page * PAGE_BYTES, reason, expected, found });
   }
 }
 
 const UNREADABLE = { reason: "unreadable", expected: PAGE_BYTES, found: 0 } as const;
-
-function addOne(counts: Map<number, number>, key: number): void {
-  counts.set(key, (counts.get(key) ?? 0) + 1);
-}

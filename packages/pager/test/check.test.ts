@@ -42,40 +42,18 @@ test("a sound file has no problems", async () => {
 
   expect(await verifyPages(world.environment, PATH)).toMatchObject({
     header: { isClean: true, sequence: 3 },
-    pageCount: 202,
-    trailingBytes: 0,
-    usedPages: 10,
-    freePages: 192,
-    unknownPages: 0,
-    usedByKey: new Map([[0, 10]]),
-    freeByKey: new Map(),
     problems: [],
-    problemCount: 0,
   });
 });
 
-test("under its keys every page of a sealed file is opened; of free pages the keys are told", async () => {
+test("a sound encrypted file has no problems, with its keys and without", async () => {
   const keys = new TestKeys(1);
   const world = await soundFile(keys);
-  const stale = world.storage.readFile(PATH).slice(9 * 4096, 10 * 4096);
-  new DataView(stale.buffer).setUint32(16, 100, true); // what page 100 held when it was in use
-  writeChecksum(stale);
-  world.storage.overwrite(PATH, 100 * 4096, stale);
   keys.add(2);
 
-  expect(await verifyPages(world.environment, PATH, { keys })).toMatchObject({
-    usedPages: 10,
-    freePages: 192,
-    usedByKey: new Map([[1, 10]]),
-    freeByKey: new Map([[1, 1]]),
-    problemCount: 0,
-  });
+  expect(await verifyPages(world.environment, PATH, { keys })).toMatchObject({ problems: [] });
   // Without keys nobody knows which pages are in use; the headers can be read.
-  expect(await verifyPages(world.environment, PATH)).toMatchObject({
-    usedPages: 3,
-    unknownPages: 199,
-    problemCount: 0,
-  });
+  expect(await verifyPages(world.environment, PATH)).toMatchObject({ problems: [] });
 });
 
 test("forged pages and pages under unknown keys are listed each for itself", async () => {
@@ -101,15 +79,10 @@ test("forged pages and pages under unknown keys are listed each for itself", asy
   ]);
 });
 
-test("a file that ends within a page, or before pages in use, says so", async () => {
+test("a file may end within its free pages, but not before pages in use", async () => {
   const world = await soundFile();
   world.storage.truncateFile(PATH, 150 * 4096 + 7);
-  expect(await verifyPages(world.environment, PATH)).toMatchObject({
-    pageCount: 150,
-    trailingBytes: 7,
-    freePages: 140,
-    problemCount: 0,
-  });
+  expect(await verifyPages(world.environment, PATH)).toMatchObject({ problems: [] });
   world.storage.truncateFile(PATH, 2 * 4096);
   const report = await verifyPages(world.environment, PATH);
   expect(report!.problems).toEqual([
@@ -121,7 +94,7 @@ test("a file that does not exist has no report, a new one is sound", async () =>
   const world = makeWorld();
   expect(await verifyPages(world.environment, PATH)).toBeUndefined();
   await (await openPager(world)).close();
-  expect(await verifyPages(world.environment, PATH)).toMatchObject({ usedPages: 2, problems: [] });
+  expect(await verifyPages(world.environment, PATH)).toMatchObject({ problems: [] });
 });
 
 test("a flipped bit in any used page is listed, in a free page it is nobody's concern", async () => {
@@ -133,7 +106,7 @@ test("a flipped bit in any used page is listed, in a free page it is nobody's co
     world.storage.flipBit(PATH, 8 * 4096 * page + 12_345);
   }
   world.storage.flipBit(PATH, 8 * 4096 * 10 + 12_345);
-  expect(await verifyPages(world.environment, PATH)).toMatchObject({ problemCount: 0 });
+  expect(await verifyPages(world.environment, PATH)).toMatchObject({ problems: [] });
 });
 
 test("swapped, unreadable and missing pages are listed each for itself", async () => {
@@ -150,7 +123,6 @@ test("swapped, unreadable and missing pages are listed each for itself", async (
     { page: 8, offset: 8 * 4096, reason: "unreadable", expected: 4096, found: 0 },
     { page: 9, offset: 9 * 4096, reason: "short", expected: 4096, found: 10 },
   ]);
-  expect(report!.usedPages).toBe(10);
 });
 
 /** Puts a page there that its checksum approves. */
@@ -179,7 +151,7 @@ test("a bitmap page that is none, or does not mark what must be used, is listed"
   ]);
 });
 
-test("problems beyond the thousandth are counted", async () => {
+test("a report lists at most 1,000 problems", async () => {
   const world = await soundFile();
   overwriteSealed(world, 2, (page) => {
     formatPage(page, toPageId(2), PAGE_BITMAP);
@@ -189,5 +161,4 @@ test("problems beyond the thousandth are counted", async () => {
   const report = await verifyPages(world.environment, PATH);
 
   expect(report!.problems).toHaveLength(1000);
-  expect(report!.problemCount).toBe(3000 - 10);
 });

@@ -29,5 +29,5 @@ test("pages are kept on a real disk, with frames for a tenth of them", async () 
   expect(words).toEqual(Array.from({ length: 200 }, (_, at) => 2 + at));
   for (let id = 2; id < 202; id += 7) expect(readPageSync(again, toPageId(id))).toBe(id);
   await again.close();
-  expect(await verifyPages(environment, "db/pages")).toMatchObject({ problemCount: 0 });
+  expect(await verifyPages(environment, "db/pages")).toMatchObject({ problems: [] });
 });
