@@ -1,12 +1,5 @@
 import { concatBytes } from "@kvs/codec/internal";
-import {
-  type DataKeys,
-  type Environment,
-  type KvsError,
-  isKvsError,
-  optionsOf,
-  requirePath,
-} from "@kvs/env/internal";
+import { type DataKeys, type Environment, type KvsError, isKvsError } from "@kvs/env/internal";
 
 import { sealKeyId } from "./fragment-seal.ts";
 import { type Fragment, LogCursor, payloadOf } from "./log-cursor.ts";
@@ -17,7 +10,6 @@ import { BlockCollector, contentsOf, isInBlock } from "./block-seal.ts";
 import { REPAIR_NAME, SEGMENT_HEADER_BYTES, pathIn } from "./segment-format.ts";
 import { SegmentSet } from "./segment-set.ts";
 import { damagedAt, findTail } from "./tail-repair.ts";
-import { anEnvironment, dataKeys } from "./wal-arguments.ts";
 import { RECORD_BYTES_MAX } from "./wal-options.ts";
 
 /** Statistics about the records in one segment. */
@@ -103,9 +95,6 @@ export async function checkWal(
   path: string,
   options: CheckOptions = {},
 ): Promise<WalCheck> {
-  anEnvironment("environment", environment);
-  requirePath(path);
-  optionsOf({ keys: dataKeys })("options", options);
   let segments: SegmentSet | undefined;
   try {
     segments = await SegmentSet.open(environment, path, true);

@@ -1,16 +1,5 @@
 import { hexdump } from "@kvs/codec/internal";
-import {
-  type Check,
-  type DataKeys,
-  type Environment,
-  aString,
-  integerFrom,
-  isKvsError,
-  numberFrom,
-  optionsOf,
-  requireFunction,
-  requirePath,
-} from "@kvs/env/internal";
+import { type DataKeys, type Environment, isKvsError } from "@kvs/env/internal";
 import { sealKeyId } from "./fragment-seal.ts";
 import { type Fragment, LogCursor, type Rejection, payloadOf } from "./log-cursor.ts";
 import { isCompressed } from "./record-compression.ts";
@@ -25,31 +14,16 @@ import { RecordOpener } from "./record-opener.ts";
 import { BlockCollector, type WholeBlock, contentsOf, isInBlock } from "./block-seal.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { SegmentSet } from "./segment-set.ts";
-import { anEnvironment, dataKeys } from "./wal-arguments.ts";
 import { RECORD_BYTES_MAX } from "./wal-options.ts";
 
-/** Bytes of a payload shown unless asked for more: a few lines. */
+/** The bytes that are shown of each payload: a few lines. */
 const PAYLOAD_BYTES_SHOWN = 64;
 
 export interface DumpOptions {
-  /**
-   * The position to start at, which must be the start or the end of a record. Default: the
-   * beginning of the log.
-   */
-  readonly from?: number;
-  /** Stop at the first record that begins here or later. Default: the log's end. */
-  readonly to?: number;
-  /** The number of bytes to show from each payload. Default: 64. */
-  readonly payloadBytes?: number;
   /** Returns the name to show for a record's kind, instead of its number. */
   readonly kindName?: (kind: number) => string;
   /** The keys to decrypt encrypted records, so that their contents can be shown. */
   readonly keys?: DataKeys;
-  /**
-   * Returns a description of a payload, to show instead of its bytes. Called only for whole
-   * records.
-   */
-  readonly describe?: (kind: number, payload: Uint8Array) => string;
 }
 
 /**
@@ -61,7 +35,7 @@ export interface DumpOptions {
  *       00000000  68 65 6c 6c 6f                                   |hello|
  *     101  end of the log (zeros)
  *
- * The records of an encrypted block are shown once the whole block has been read. A dump that
+ * The records of an encrypted block are shown once the whole block has been read. A log that
  * begins inside a block shows that block's records without their contents.
  *
  * The last line says where reading ended and why. `zeros` means a clean end. Otherwise, use
@@ -72,9 +46,6 @@ export async function* dumpWal(
   path: string,
   options: DumpOptions = {},
 ): AsyncGenerator<string, void, void> {
-  anEnvironment("environment", environment);
-  requirePath(path);
-  dumpOptions("options", options);
   const segments = await SegmentSet.open(environment, path, true);
   if (segments === undefined) {
     yield `${path} does not contain a log`;
@@ -93,29 +64,13 @@ export async function* dumpWal(
   }
 }
 
-const dumpOptions: Check = optionsOf({
-  from: integerFrom(0),
-  to: numberFrom(0),
-  payloadBytes: numberFrom(0),
-  kindName: requireFunction,
-  keys: dataKeys,
-  describe: requireFunction,
-});
-
-/** Returns the result of a callback, which must be a string. */
-function checkText(callback: string, result: string): string {
-  aString(`the result of ${callback}`, result);
-  return result;
-}
-
 async function* dumpSegments(
   segments: SegmentSet,
   opener: RecordOpener,
   options: DumpOptions,
 ): AsyncGenerator<string, void, void> {
-  const from = options.from ?? segments.headBase + SEGMENT_HEADER_BYTES;
-  const mayBeginInside = options.from === undefined;
-  const cursor = new LogCursor({ source: segments, from, mayBeginInside });
+  const from = segments.headBase + SEGMENT_HEADER_BYTES;
+  const cursor = new LogCursor({ source: segments, from, mayBeginInside: true });
   const blocks = new BlockContents(opener, options.keys !== undefined);
   let base = -1;
   for (;;) {
@@ -123,10 +78,6 @@ async function* dumpSegments(
     if (step.type === "rejection") {
       for (const shown of blocks.rest()) yield describeFragment(shown, opener, options);
       yield describeEnd(step);
-      return;
-    }
-    if (step.start >= (options.to ?? Infinity)) {
-      for (const shown of blocks.rest()) yield describeFragment(shown, opener, options);
       return;
     }
     const next = segments.geometry.baseOf(step.start);
@@ -147,7 +98,7 @@ function describeFragment(
 ): string {
   const { start, lsn, kind, epoch, flags, syncedDistance } = fragment;
   const part = partName(flags);
-  const name = checkText("kindName", options.kindName?.(kind) ?? `kind ${kind}`);
+  const name = options.kindName?.(kind) ?? `kind ${kind}`;
   const line =
     `${start}  ${name}  ${part}  epoch ${epoch}  ${packingName(fragment)}` +
     `${fragment.to - fragment.from - sealBytesOf(flags)} bytes  → ${lsn}  ` +
@@ -155,11 +106,7 @@ function describeFragment(
   const payload = opened === undefined ? openedPayload(fragment, opener, options) : opened.content;
   if (typeof payload === "string") return `${line}\n  ${payload}`;
   if (payload === undefined) return line;
-  if (options.describe !== undefined && part === "whole") {
-    return `${line}\n  ${checkText("describe", options.describe(kind, payload))}`;
-  }
-  const maxBytes = options.payloadBytes ?? PAYLOAD_BYTES_SHOWN;
-  const dump = hexdump(payload, { maxBytes });
+  const dump = hexdump(payload, { maxBytes: PAYLOAD_BYTES_SHOWN });
   return dump === "" ? line : `${line}\n${dump.replaceAll(/^/gm, "  ")}`;
 }
 

@@ -232,23 +232,13 @@ test("blocks are shown and checked, with keys and without", async () => {
     for await (const line of dumpWal(environment, PATH, options)) lines.push(line);
     return lines;
   };
-  const describe = (kind: number, payload: Uint8Array): string => `${kind}: ${payload.length}`;
-  const blind = await dump({ describe });
+  const blind = await dump({});
   expect(blind).toHaveLength(8);
   expect(blind[3]).toBe(
     "392  kind 3  whole  epoch 2  sealed with key 1  100 bytes  → 556  durable before: 64",
   );
-  expect((await dump({ keys, describe }))[3]).toBe(`${blind[3]}\n  3: 100`);
-  // From the middle of a run on nothing of it can be opened; the block that follows can.
-  const part = await dump({ keys, describe, from: records[3]!.start });
-  expect(part.map((line) => line.split("\n")[1])).toEqual([
-    undefined,
-    undefined,
-    undefined,
-    "  1: 100",
-    undefined,
-  ]);
-  expect(await dump({ keys, describe, to: records[2]!.start })).toHaveLength(3);
+  const opened = (await dump({ keys }))[3]!.split("\n");
+  expect([opened[0], opened.at(-1)]).toEqual([blind[3], `  … ${100 - 64} more bytes`]);
   const check = await checkWal(environment, PATH, { keys });
   expect(check).toMatchObject({ state: "clean", recordCount: 6, payloadBytes: 600 });
   keys.destroyed.add(1);

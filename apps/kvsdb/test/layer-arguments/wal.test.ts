@@ -1,6 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { checkWal, dumpWal, toLsn } from "@kvs/wal/internal";
+import { toLsn } from "@kvs/wal/internal";
 import { expect, test } from "vitest";
 import { createNodeEnvironment } from "../../src/env.ts";
 import { Wal, WalReader, openWal } from "../../src/wal.ts";
@@ -180,32 +180,9 @@ test("shortenSegments refuses a pad that returns no boolean, or true without app
 });
 
 test("the other exports of the log refuse wrong arguments", async () => {
-  const path = await newFolder();
-  const wal = await openWal(path);
-  await wal.write(value);
-  await wal.close();
-  const dumpWith = async (options: object): Promise<void> => {
-    for await (const line of dumpWal(environment, path, options)) expect(line).toBeTypeOf("string");
-  };
-
   await expectRefused([
     ["value", [...NOT_COUNTS, undefined], (x) => toLsn(x)],
     ["options", [...NOT_OBJECTS, undefined], (x) => new WalReader(x)],
-    ["environment", [undefined, path], (x) => checkWal(x, path)],
-    ["path", NOT_PATHS, (x) => checkWal(environment, x)],
-    ["options", NOT_OPTIONS, (x) => checkWal(environment, path, x)],
-    ["keys", NOT_OBJECTS, (keys) => checkWal(environment, path, { keys })],
-    ["environment", [undefined, path], (x) => dumpWal(x, path).next()],
-    ["path", NOT_PATHS, (x) => dumpWal(environment, x).next()],
-    ["options", NOT_OPTIONS, dumpWith],
-    ["from", NOT_COUNTS, (from) => dumpWith({ from })],
-    ["to", NOT_SIZES, (to) => dumpWith({ to })],
-    ["payloadBytes", NOT_SIZES, (payloadBytes) => dumpWith({ payloadBytes })],
-    ["keys", NOT_OBJECTS, (keys) => dumpWith({ keys })],
-    ["kindName", NOT_FUNCTIONS, (kindName) => dumpWith({ kindName })],
-    ["describe", NOT_FUNCTIONS, (describe) => dumpWith({ describe })],
-    ["the result of kindName", [7, {}], (x) => dumpWith({ kindName: () => x })],
-    ["the result of describe", [7, undefined], (x) => dumpWith({ describe: () => x })],
   ]);
 });
 
