@@ -22,11 +22,6 @@ export interface TimestampedRead<Value> {
   readonly acknowledgedAt?: number;
 }
 
-export interface ReplayOptions<Value> {
-  /** Whether two values are the same. Default: `Object.is`. */
-  readonly areEqual?: (a: Value, b: Value) => boolean;
-}
-
 export interface ReplayViolation {
   /**
    * - `wrong-value`: a read saw something else than the commits before it left.
@@ -64,10 +59,9 @@ export const REPLAY_VIOLATIONS_MAX = 20;
 export function replayTimestamps<Value>(
   commits: readonly TimestampedCommit<Value>[],
   reads: readonly TimestampedRead<Value>[],
-  options: ReplayOptions<Value> = {},
 ): ReplayResult {
   const found = new ViolationList();
-  replayValues(commits, reads, { found, areEqual: options.areEqual ?? Object.is });
+  replayValues(commits, reads, found);
   checkRealTime(commits, reads, found);
   return { violationCount: found.count, violations: found.violations };
 }
@@ -93,21 +87,21 @@ interface Version<Value> {
 function replayValues<Value>(
   commits: readonly TimestampedCommit<Value>[],
   reads: readonly TimestampedRead<Value>[],
-  judge: { found: ViolationList; areEqual: (a: Value, b: Value) => boolean },
+  found: ViolationList,
 ): void {
   const store = new Map<string, Version<Value>>();
   const inOrder = commits.toSorted((a, b) => a.timestamp - b.timestamp);
   let next = 0;
   for (const read of reads.toSorted((a, b) => a.timestamp - b.timestamp)) {
     while (next < inOrder.length && inOrder[next]!.timestamp <= read.timestamp) {
-      apply(store, inOrder[next++]!, judge.found);
+      apply(store, inOrder[next++]!, found);
     }
     const current = store.get(read.key);
-    if (!areSame(current?.value, read.value, judge.areEqual)) {
-      judge.found.add("wrong-value", () => describeWrongValue(read, current));
+    if (!Object.is(current?.value, read.value)) {
+      found.add("wrong-value", () => describeWrongValue(read, current));
     }
   }
-  while (next < inOrder.length) apply(store, inOrder[next++]!, judge.found);
+  while (next < inOrder.length) apply(store, inOrder[next++]!, found);
 }
 
 function apply<Value>(
@@ -125,15 +119,6 @@ function apply<Value>(
     }
     store.set(key, { value, timestamp });
   }
-}
-
-function areSame<Value>(
-  a: Value | undefined,
-  b: Value | undefined,
-  areEqual: (a: Value, b: Value) => boolean,
-): boolean {
-  if (a === undefined || b === undefined) return a === b;
-  return areEqual(a, b);
 }
 
 function describeWrongValue<Value>(

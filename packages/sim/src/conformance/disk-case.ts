@@ -1,11 +1,11 @@
 import {
-  AssertionFailure,
   type Disk,
   type DiskErrorCode,
   type File,
   isKvsError,
   readFullyAt,
 } from "@kvs/env/internal";
+import { check } from "./check.ts";
 
 /** One checkable promise of `Disk`. */
 export interface DiskCase {
@@ -17,11 +17,6 @@ export interface DiskCase {
    * @param otherDisk The same disk as another process sees it, where the environment can give one.
    */
   readonly run: (disk: Disk, directory: string, otherDisk?: Disk) => Promise<void>;
-}
-
-/** @throws {AssertionFailure} unless `condition` holds. */
-export function check(condition: boolean, promise: string): void {
-  if (!condition) throw new AssertionFailure(promise);
 }
 
 /** Checks that `call` fails with `code`. */

@@ -1,6 +1,7 @@
 import { type Disk, writeFullyAt } from "@kvs/env/internal";
 
-import { type DiskCase, check, checkBytes, checkFails, patterned, withFile } from "./disk-case.ts";
+import { check } from "./check.ts";
+import { type DiskCase, checkBytes, checkFails, patterned, withFile } from "./disk-case.ts";
 
 /** What names promise: files and directories made, moved, removed, listed. */
 export function nameCases(): DiskCase[] {

@@ -1,6 +1,7 @@
 import { readFullyAt, readFullyAtSync, writeFullyAt } from "@kvs/env/internal";
 
-import { type DiskCase, check, checkBytes, checkFails, patterned, withFile } from "./disk-case.ts";
+import { check } from "./check.ts";
+import { type DiskCase, checkBytes, checkFails, patterned, withFile } from "./disk-case.ts";
 import { lockCases, nameCases } from "./disk-names.ts";
 
 /** Every promise of `Disk` that shows on a living disk; both environments keep them all. */

@@ -119,19 +119,6 @@ test("a violation of real time names both", () => {
   );
 });
 
-test("values are compared as the caller says", () => {
-  const written: TimestampedCommit<Uint8Array>[] = [
-    { timestamp: 1, writes: [["x", Uint8Array.of(7)]] },
-  ];
-  const read = { timestamp: 1, key: "x", value: Uint8Array.of(7) };
-
-  const byIdentity = replayTimestamps(written, [read]);
-  const byContent = replayTimestamps(written, [read], { areEqual: (a, b) => a[0] === b[0] });
-
-  expect(byIdentity.violationCount).toBe(1);
-  expect(byContent.violationCount).toBe(0);
-});
-
 test("all violations are counted, the first are described", () => {
   const reads = Array.from({ length: 1000 }, (_, timestamp) => ({
     timestamp,
