@@ -43,6 +43,7 @@ import { splitMemory } from "./request-memory.ts";
 import { restoreAtStart } from "./restore-at-start.ts";
 import { compressionOf, nodeOptionsOf } from "./served-data.ts";
 import { SettingFiles } from "./settings/setting-files.ts";
+import { itemsOf } from "./settings/setting-schemas.ts";
 import type { ServerConfig } from "./settings/settings.ts";
 import { counter, readSystemMetrics } from "./system-metrics.ts";
 import { type ServedTls, followFiles, openTls } from "./settings/tls-settings.ts";
@@ -207,7 +208,7 @@ async function serveNode(
     tls: secure?.tls,
     compression: compressionOf(config),
     login: await loginOptionsOf(config, node.accounts.hasAccounts, jwt),
-    allowedOrigins: listOf(config.allowedOrigins),
+    allowedOrigins: itemsOf(config.allowedOrigins),
     httpGateway: httpGatewayOf(environment, config),
     consoleFiles: consoleFilesOf(config),
     nodeId: node.name,
@@ -267,11 +268,6 @@ async function compileCode(environment: Environment, isIdle: () => boolean): Pro
     environment.trace.event("warn", "server", "the warm-up failed", { error: String(error) });
   }
   await scratch.close();
-}
-
-/** @param text Absent from a configuration that a program wrote before the setting existed. */
-function listOf(text: string = ""): string[] {
-  return text === "" ? [] : text.split(",").map((item) => item.trim());
 }
 
 function resourceUsage(): ResourceUsage {

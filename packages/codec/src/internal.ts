@@ -84,6 +84,7 @@ export { EMPTY_ARRAY_KEY, typeKeyRange, writeUtf8Key, writeValueKey } from "./va
 export { compareValues, valueRank } from "./value-order.ts";
 export { encodedValueEnd, SKIP_OF, ValueSkipper } from "./value-skipper.ts";
 export {
+  TYPE_OF_CLASS,
   DocumentBuilder,
   bsonTypeOf,
   documentOf,

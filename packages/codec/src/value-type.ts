@@ -8,7 +8,7 @@ import {
 import { ListedObject } from "./listed-object.ts";
 import { type BsonType, TypedValue } from "./typed-value.ts";
 
-const TYPE_OF_CLASS: Readonly<Record<ValueClass["_bsontype"], BsonType>> = {
+export const TYPE_OF_CLASS: Readonly<Record<ValueClass["_bsontype"], BsonType>> = {
   ObjectId: "objectId",
   Decimal128: "decimal",
   Long: "long",

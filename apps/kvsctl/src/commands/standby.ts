@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster } from "@kvs/client";
-import { isKvsError } from "@kvs/env";
+import { ignoreFailure, isKvsError } from "@kvs/env/internal";
 import type { PromotionResult, StandbyStatus } from "@kvs/protocol";
 import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
 import { momentOf, timeOf } from "../version-time.ts";
@@ -147,7 +147,7 @@ async function reportCatchUps(
   const impatient = at(invocation, invocation.options.url, NODE_MS);
   let hasSeen = false;
   while (await sleep(PROGRESS_MS, true, { signal }).catch(() => false)) {
-    const { nodes = [] } = (await statusOfNodes(impatient).catch(unlessKvsError)) ?? {};
+    const { nodes = [] } = (await statusOfNodes(impatient).catch(ignoreFailure)) ?? {};
     for (const { name, found } of nodes) {
       // The nodes that copy may be out of reach, as behind a forwarded port. The node that waits for them tells their progress.
       if (found?.state !== "promoting" || found.cause === undefined) continue;
@@ -199,7 +199,7 @@ async function promoteAtFence(
 ): Promise<PromotionResult> {
   const endMs = performance.now() + invocation.options.timeout;
   for (;;) {
-    const found = await ask(invocation, (cluster) => cluster.standbyStatus()).catch(unlessKvsError);
+    const found = await ask(invocation, (cluster) => cluster.standbyStatus()).catch(ignoreFailure);
     const hasFence = found !== undefined && found.version >= fenceVersion;
     try {
       if (found !== undefined) return await promoteWithProgress(invocation, force && hasFence);
@@ -224,7 +224,7 @@ async function statusOfNodes(invocation: Invocation): Promise<{
   const nodes = members.map(async ({ name, address }) => {
     if (name === asked.nodeName) return { name, found: asked };
     const one = at(invocation, urlOfNode(invocation.options.url, address), NODE_MS);
-    const found = await ask(one, (cluster) => cluster.standbyStatus()).catch(unlessKvsError);
+    const found = await ask(one, (cluster) => cluster.standbyStatus()).catch(ignoreFailure);
     return { name, found: found?.nodeName === name ? found : undefined };
   });
   return { asked, nodes: await Promise.all(nodes) };
@@ -237,7 +237,7 @@ async function until(
   isReached: (cluster: Cluster) => Promise<boolean>,
 ): Promise<void> {
   const endMs = performance.now() + invocation.options.timeout;
-  while ((await ask(invocation, isReached).catch(unlessKvsError)) !== true) {
+  while ((await ask(invocation, isReached).catch(ignoreFailure)) !== true) {
     if (performance.now() > endMs) throw timedOut(otherwise);
     await sleep(POLL_MS);
   }
@@ -253,10 +253,6 @@ function ask<T>(invocation: Invocation, body: (cluster: Cluster) => Promise<T>):
 
 function at({ output, options }: Invocation, url: string, timeout = options.timeout): Invocation {
   return { output, options: { ...options, url, timeout } };
-}
-
-function unlessKvsError(error: unknown): undefined {
-  if (!isKvsError(error)) throw error;
 }
 
 function lagOf({ lagMs }: StandbyStatus): string {

@@ -1,6 +1,6 @@
 import { type Environment, isKvsError, parseShortcuts, withoutCode } from "@kvs/env/internal";
 import * as z from "zod/mini";
-import { choice, fail, withSynonyms } from "./setting-schemas.ts";
+import { choice, fail, itemsOf, withSynonyms } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
 
 /** Settings that change how long requests take, and never what they may answer. */
@@ -34,7 +34,7 @@ export const ENGINE_SETTINGS: {
 
 /** The environment with these settings. It warns of shortcuts that are off, because they are easily forgotten. */
 export function withEngineSettings(world: Environment, config: EngineConfig): Environment {
-  const shortcutsOff = parseShortcuts(namesIn(config.shortcutsOff ?? ""));
+  const shortcutsOff = parseShortcuts(itemsOf(config.shortcutsOff ?? ""));
   const environment = { ...world, hasHotKeys: config.hotKeys !== "off" };
   if (shortcutsOff.length === 0) return environment;
   const fields = { shortcuts: shortcutsOff.join() };
@@ -50,15 +50,11 @@ export function withEngineSettings(world: Environment, config: EngineConfig): En
 function shortcutList(): z.ZodMiniType<string> {
   return z.transform((value: unknown, context) => {
     try {
-      parseShortcuts(namesIn(String(value)));
+      parseShortcuts(itemsOf(String(value)));
       return String(value);
     } catch (error) {
       if (!isKvsError(error)) throw error;
       return fail(context, `is invalid: ${withoutCode(error)}`);
     }
   });
-}
-
-function namesIn(list: string): string[] {
-  return list === "" ? [] : list.split(",").map((name) => name.trim());
 }

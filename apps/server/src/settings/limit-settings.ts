@@ -7,7 +7,7 @@ import {
   networkFault,
 } from "@kvs/server/internal";
 import * as z from "zod/mini";
-import { duration, size, whole } from "./setting-schemas.ts";
+import { duration, itemsOf, size, whole } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
 
 /** Who may connect, and how much each may use. Times are in milliseconds; a limit of 0 is none. */
@@ -247,9 +247,9 @@ export function limitOptions(
       connections: valueOf("limitAddressConnections"),
     },
     networks: {
-      allow: entriesOf(valueOf("networkAllow")),
-      deny: entriesOf(valueOf("networkDeny")),
-      proxies: entriesOf(valueOf("trustedProxies")),
+      allow: itemsOf(valueOf("networkAllow")),
+      deny: itemsOf(valueOf("networkDeny")),
+      proxies: itemsOf(valueOf("trustedProxies")),
       resolve: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
     },
   };
@@ -282,7 +282,7 @@ function queryMemory(): z.ZodMiniType<number> {
 /** A list in YAML, or a text with commas. */
 function networks(): z.ZodMiniType<string> {
   return z.transform((value: unknown, context) => {
-    const entries = Array.isArray(value) ? value.map(String) : entriesOf(String(value));
+    const entries = Array.isArray(value) ? value.map(String) : itemsOf(String(value));
     for (const entry of entries) {
       const fault = networkFault(entry);
       if (fault === undefined) continue;
@@ -290,8 +290,4 @@ function networks(): z.ZodMiniType<string> {
     }
     return entries.join(",");
   });
-}
-
-function entriesOf(text: string): string[] {
-  return text === "" ? [] : text.split(",").map((entry) => entry.trim());
 }

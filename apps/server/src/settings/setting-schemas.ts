@@ -159,3 +159,8 @@ function show(value: unknown): string {
   const shown = JSON.stringify(value) ?? String(value);
   return shown.length > 60 ? `${shown.slice(0, 60)}…` : shown;
 }
+
+/** The items of a comma-separated list. */
+export function itemsOf(list = ""): string[] {
+  return list === "" ? [] : list.split(",").map((item) => item.trim());
+}

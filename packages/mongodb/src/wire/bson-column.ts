@@ -17,7 +17,7 @@
  *
  * Source: src/mongo/bson/column in MongoDB's repository, whose README describes the format.
  */
-import { DOCUMENT_DEPTH_MAX, concatBytes } from "@kvs/codec/internal";
+import { DOCUMENT_DEPTH_MAX, concatBytes, wordsOf } from "@kvs/codec/internal";
 import { Bson, conversionError, readInt32, textEnd, valueEnd } from "./bson-element.ts";
 
 /** A value of BSON without a name. */
@@ -117,7 +117,7 @@ function nextOf(part: Structure | Sequence, input: Input): ColumnValue | undefin
   }
   if (pieces.length === 1 && part.fields.length > 0) return undefined;
   const bytes = concatBytes([...pieces, Uint8Array.of(0)]);
-  viewOf(bytes).setInt32(0, bytes.length, true);
+  wordsOf(bytes).setInt32(0, bytes.length, true);
   return { type: part.type, bytes };
 }
 
@@ -150,7 +150,7 @@ class Sequence {
   next(): ColumnValue | undefined {
     if (!this.hasSlots && this.#beginRun() === "literal") return this.#last;
     if (this.#slots.length === 0) {
-      this.#slots = slotsOf(viewOf(this.#words).getBigUint64(0, true), this.#slot).toReversed();
+      this.#slots = slotsOf(wordsOf(this.#words).getBigUint64(0, true), this.#slot).toReversed();
       this.#words = this.#words.subarray(8);
     }
     const slot = (this.#slot = this.#slots.pop());
@@ -207,7 +207,7 @@ function integerOf({ type, bytes }: ColumnValue, scale: number): bigint {
     return hasInteger ? littleEndian(bytes.subarray(4, -1).toReversed()) : 0n;
   }
   if (scale === UNSCALED) return littleEndian(bytes);
-  const scaled = viewOf(bytes).getFloat64(0, true) * factorOf(scale)!;
+  const scaled = wordsOf(bytes).getFloat64(0, true) * factorOf(scale)!;
   if (!Number.isFinite(scaled)) throw malformed();
   return BigInt(Math.sign(scaled) * Math.round(Math.abs(scaled)));
 }
@@ -229,7 +229,7 @@ function bytesOf(integer: bigint, last: ColumnValue, scale: number): Uint8Array 
     }
     case Bson.DOUBLE:
       if (scale === UNSCALED) return lowBytes(integer, 8);
-      viewOf(bytes).setFloat64(0, Number(integer) / factorOf(scale)!, true);
+      wordsOf(bytes).setFloat64(0, Number(integer) / factorOf(scale)!, true);
       return bytes;
     default:
       if (!AS_INTEGER.has(last.type)) throw malformed();
@@ -298,10 +298,6 @@ function lowBytes(integer: bigint, count: number): Uint8Array {
   for (let [at, rest] = [0, integer]; at < count; at++, rest >>= 8n)
     bytes[at] = Number(rest & 255n);
   return bytes;
-}
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 function malformed(): Error {

@@ -2,6 +2,7 @@
  * The JSON Schema for a schema of zod 4. zod's options `unrepresentable` and `override` add what
  * JSON lacks.
  */
+import { TYPE_OF_CLASS } from "@kvs/codec/internal";
 import { type Convert, type Keywords, mapSchema, patternOf } from "./json-schema.ts";
 import { type ZodNode, correctKeywords, invalidFallbackOf } from "./zod-corrections.ts";
 
@@ -69,18 +70,6 @@ function fillPlaces(value: unknown, placed: readonly Keywords[]): unknown {
   return Object.fromEntries(entries);
 }
 
-const TYPE_OF_CLASS: ReadonlyMap<unknown, string> = new Map([
-  ["ObjectId", "objectId"],
-  ["Decimal128", "decimal"],
-  ["Long", "long"],
-  ["Double", "double"],
-  ["Binary", "binData"],
-  ["Timestamp", "timestamp"],
-  ["MinKey", "minKey"],
-  ["MaxKey", "maxKey"],
-  ["BSONRegExp", "regex"],
-]);
-
 /** For a type that JSON lacks; `undefined` if documents lack it, too. */
 function keywordsOf({ _zod: { def, bag } }: ZodNode): Keywords | undefined {
   if (def.type === "date") return { bsonType: "date", ...limitsOf(def.checks) };
@@ -99,7 +88,8 @@ function typeOfInstances(prototype: object): string | undefined {
   if (prototype.constructor.name === "Date") return "date";
   if (prototype === RegExp.prototype) return "regex";
   if (prototype === Uint8Array.prototype || prototype instanceof Uint8Array) return "binData";
-  return TYPE_OF_CLASS.get((prototype as { readonly _bsontype?: unknown })._bsontype);
+  const { _bsontype } = prototype as { readonly _bsontype?: unknown };
+  return Object.entries(TYPE_OF_CLASS).find(([name]) => name === _bsontype)?.[1];
 }
 
 function limitsOf(checks: readonly ZodNode[] = []): Keywords {

@@ -1,3 +1,4 @@
+import { concatBytes } from "@kvs/codec/internal";
 import { damagedIndex } from "./index-error.ts";
 import type { Loader } from "./loader.ts";
 import { PAGE_BYTES, PENDING_SEGMENT, Part, type SegmentInfo, pageKey } from "./manifest.ts";
@@ -54,13 +55,7 @@ export class Segment {
     for (let left = length; left > 0; left -= PAGE_BYTES - from, from = 0) {
       pieces.push(this.page(loader, part, page++).subarray(from, from + left));
     }
-    const bytes = new Uint8Array(length);
-    let at = 0;
-    for (const piece of pieces) {
-      bytes.set(piece, at);
-      at += piece.length;
-    }
-    return bytes;
+    return concatBytes(pieces);
   }
 
   /** As `read`, but moves a reader to the bytes, which others may follow. A view costs more than decoding a rare term. */

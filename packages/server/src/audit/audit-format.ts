@@ -14,7 +14,7 @@
  *
  * Source: Schneier and Kelsey, "Secure Audit Logs to Support Computer Forensics" (1999), without the changing key.
  */
-import { encodeUtf8, toDate, toHex } from "@kvs/codec/internal";
+import { encodeUtf8, isoOf, toHex } from "@kvs/codec/internal";
 import { type Hashes } from "@kvs/env";
 
 /** A record and its hash. It vouches for all records up to it. */
@@ -101,14 +101,9 @@ export function quote(text: string, charactersMax: number = TEXT_CHARACTERS_MAX)
   );
 }
 
-/** As ISO 8601, in UTC. */
-export function timeText(wallMs: number): string {
-  return toDate(wallMs).toISOString();
-}
-
 /** The time as the name of a file has it; such texts sort as their times. */
 export function stampOf(wallMs: number): string {
-  return timeText(wallMs).replaceAll(/[-:]|\.\d+/g, "");
+  return isoOf(wallMs).replaceAll(/[-:]|\.\d+/g, "");
 }
 
 /** A file of the log, as its name describes it. */

@@ -15,6 +15,7 @@
  * be recorded on followers and without a leader. So a write that was committed but not answered can lack its record after a
  * crash, and the next start records that there was a crash.
  */
+import { isoOf } from "@kvs/codec/internal";
 import {
   type Environment,
   ManyFields,
@@ -27,7 +28,7 @@ import { type AuditEvent, type AuditSink } from "../base/audit-sink.ts";
 import { type CheckStatus } from "../base/check-status.ts";
 import { type Metrics } from "../base/metrics.ts";
 import { auditError } from "./audit-error.ts";
-import { BATCH_BYTES_MAX, member, quote, scalar, timeText } from "./audit-format.ts";
+import { BATCH_BYTES_MAX, member, quote, scalar } from "./audit-format.ts";
 import {
   type AuditRule,
   RULES_CHARACTERS_MAX,
@@ -499,7 +500,7 @@ export function principalMembers(principal: Principal): string {
 
 function unchained({ members, timeMs, untilMs, count }: QueuedRecord): Unchained {
   if (count === 1 && members !== LOST) return { timeMs, members };
-  return { timeMs, members: `${members},"count":${count},"until":"${timeText(untilMs)}"` };
+  return { timeMs, members: `${members},"count":${count},"until":"${isoOf(untilMs)}"` };
 }
 
 function expiryMembers({ files, throughSeq }: Expired): string {

@@ -7,7 +7,7 @@
  * 3. Each start begins a new file. Of older files only a torn end is ever cut off: other damage is evidence.
  * 4. A file is removed only after a durable record says so.
  */
-import { decodeUtf8, encodeUtf8, encodeUtf8Into } from "@kvs/codec/internal";
+import { decodeUtf8, encodeUtf8, encodeUtf8Into, isoOf } from "@kvs/codec/internal";
 import {
   type Disk,
   type Environment,
@@ -33,7 +33,6 @@ import {
   keyIdOf,
   member,
   stampOf,
-  timeText,
 } from "./audit-format.ts";
 import { TornEnd, readLines } from "./audit-lines.ts";
 
@@ -264,7 +263,7 @@ export class AuditWriter {
     let end = 0;
     let [lastMs, time] = [Number.NaN, ""];
     for (const { timeMs, members } of records) {
-      if (timeMs !== lastMs) [lastMs, time] = [timeMs, timeText(timeMs)];
+      if (timeMs !== lastMs) [lastMs, time] = [timeMs, isoOf(timeMs)];
       const start = end;
       const covered = `{"seq":${++seq},"time":"${time}"${this.#node}${members}${batch}`;
       end += encodeUtf8Into(covered, bytes, start);

@@ -5,7 +5,7 @@
  * 2. A scrape reads the last count. Counting runs in the background, and begins after the first scrape.
  * 3. The pause after a count grows with the time that the count took.
  */
-import { type Clock, isKvsError } from "@kvs/env";
+import { type Clock, ignoreFailure } from "@kvs/env/internal";
 import { type Database, QUEUE_PREFIX, type QueueStats } from "@kvs/protocol/internal";
 import { type Accounts } from "../accounts/account-view.ts";
 import { IDLE_SERVICE, type Service } from "../base/service.ts";
@@ -28,7 +28,7 @@ export function queueMetricsService(clock: Clock, node: Leader | undefined): Ser
   };
   const count = async (beganMs: number): Promise<void> => {
     isCounting = true;
-    totals = await totalsOf(node).catch(throwIfBug);
+    totals = await totalsOf(node).catch(ignoreFailure);
     const nowMs = clock.monotonicMs();
     const pauseMs = Math.max(PAUSE_MS_MIN, PAUSE_FACTOR * (nowMs - beganMs));
     dueMs = nowMs + Math.min(PAUSE_MS_MAX, pauseMs);
@@ -60,7 +60,7 @@ async function totalsOf(node: Leader): Promise<QueueStats | undefined> {
   let totals: Record<keyof QueueStats, number> | undefined;
   for (const [database, collection] of await engine.collectionsWithPrefix(QUEUE_PREFIX)) {
     // One queue that cannot be read must not hide all others.
-    const stats = await statsOf(engine.database(database), collection).catch(throwIfBug);
+    const stats = await statsOf(engine.database(database), collection).catch(ignoreFailure);
     if (node.leaderEngine() !== engine) return undefined;
     if (stats === undefined) continue;
     totals ??= { ready: 0, delayed: 0, running: 0, failed: 0, oldestMs: 0 };
@@ -75,8 +75,4 @@ async function statsOf(database: Database, collection: string): Promise<QueueSta
   const indexes = await database.collection(collection).indexes();
   if (!indexes.some(({ name }) => name === "_kvs_runAt")) return undefined;
   return database.queue(collection.slice(QUEUE_PREFIX.length)).stats();
-}
-
-function throwIfBug(error: unknown): undefined {
-  if (!isKvsError(error)) throw error;
 }
