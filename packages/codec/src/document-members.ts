@@ -413,3 +413,10 @@ function writeObjectHeader(writer: ByteWriter, count: number): void {
     writer.u32be(count);
   }
 }
+
+/** The encoded value of an object's first member, such as the `_id` of a whole document. */
+export function firstValue(document: Uint8Array): Uint8Array {
+  const walk = new MemberWalk(document);
+  walk.find();
+  return document.subarray(walk.from, walk.to);
+}

@@ -23,6 +23,7 @@ export { decodeExactAt, decodeExactInTurns, decodeExactInto } from "./document-d
 export { encodeDocumentInto, tryEncodeWithout } from "./document-encode.ts";
 export {
   appendMembers,
+  firstValue,
   joinMembers,
   MemberWalk,
   SHORT_DOCUMENT_BYTES,

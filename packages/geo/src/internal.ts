@@ -3,6 +3,6 @@ export * from "./index.ts";
 export { type Grid, cellInGrid, cellOfPoint } from "./cells.ts";
 export { coverRegionInGrid } from "./covering.ts";
 export { type NearCell, NearCells } from "./near-cells.ts";
-export { readLeadingPair, readPair, readPoint } from "./read-shape.ts";
+export { membersOf, readLeadingPair, readPair, readPoint } from "./read-shape.ts";
 export { flatDistance } from "./shape.ts";
 export { isOnEarth } from "./vector.ts";

@@ -10,8 +10,8 @@
 import {
   ByteWriter,
   type DocumentValue,
-  MemberWalk,
   compareBytes,
+  firstValue,
   prependMember,
 } from "@kvs/codec/internal";
 import { throwIfCanceled } from "@kvs/env/internal";
@@ -217,7 +217,7 @@ class PointWrite {
       await search.find(
         missing,
         (wanted, data) =>
-          compareBytes(idBytes(wanted), idBytes(data)) === 0 &&
+          compareBytes(firstValue(wanted), firstValue(data)) === 0 &&
           execution.matches({ id: undefined, data }),
       );
       return search.holders;
@@ -290,12 +290,6 @@ function without({ timeField }: Series, holder: Holder, taken: Set<number>): Mut
   if (taken.size === bucket.count) return { type: "delete", key };
   const left = bucket.points().filter((_, at) => !taken.has(at));
   return { type: "put", key, value: encodeBucket(left, timeField) };
-}
-
-function idBytes(point: Uint8Array): Uint8Array {
-  const walk = new MemberWalk(point);
-  walk.find();
-  return point.subarray(walk.from, walk.to);
 }
 
 type IsSame = (wanted: Uint8Array, stored: Uint8Array) => boolean | Promise<boolean>;

@@ -22,6 +22,7 @@ import { indexError } from "./index-error.ts";
 import { IndexKeys, type KeyedEntry, type FoundFlags, PAUSE } from "./index-keys.ts";
 import { EMPTY_ARRAY, multikeyFlag, cutKeyFlag, idKeyOfEntry, isEntryKey } from "./index-rows.ts";
 import { indexedMembers, withIndexedMembers, namesOf } from "./indexed-members.ts";
+import { nameOfKey } from "./packed/pending-rows.ts";
 
 /** Entries between two looks at the clock. */
 const SLICE_ENTRIES = 256;
@@ -186,7 +187,7 @@ export class IndexChanges implements SecondaryWrites {
       const flags = { arrays: 0, isCut: false };
       for (const entry of this.#entries.entries(index, members, keyOfRow(change.key), flags)) {
         if (entry === PAUSE || ++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
-        if (hashes.has(hashOfKey(entry))) missing.delete(nameOf(entry.key));
+        if (hashes.has(hashOfKey(entry))) missing.delete(nameOfKey(entry.key));
         if (missing.size === 0) return;
       }
     });
@@ -319,7 +320,7 @@ export class IndexChanges implements SecondaryWrites {
     let count = 0;
     for (const entry of entries) {
       if (entry === PAUSE || ++count % SLICE_ENTRIES === 0) await this.#rows.budget.wait();
-      if (entry !== PAUSE) named.set(nameOf(entry.key), entry);
+      if (entry !== PAUSE) named.set(nameOfKey(entry.key), entry);
     }
     return named;
   }
@@ -356,7 +357,7 @@ export class IndexChanges implements SecondaryWrites {
     for (const [at, claim] of [...this.#released, ...this.#claimed].entries()) {
       if (at % SLICE_ENTRIES === SLICE_ENTRIES - 1) await this.#rows.budget.wait();
       const { key, value } = claim.entry;
-      const name = nameOf(key);
+      const name = nameOfKey(key);
       const reading = freed.has(name)
         ? undefined
         : (taken.get(name)?.entry ?? this.#rows.readForWrite(key));
@@ -436,10 +437,6 @@ export function flagKeys(index: Index, { arrays, isCut, others }: FoundFlags): U
 
 function hashOfKey({ key }: KeyedEntry): number {
   return hashOf(key, 0, key.length, key.length);
-}
-
-function nameOf(key: Uint8Array): string {
-  return String.fromCharCode.apply(undefined, key as unknown as number[]);
 }
 
 function tooManyEntries(): Error {

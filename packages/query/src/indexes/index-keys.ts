@@ -11,6 +11,7 @@ import {
 } from "@kvs/codec/internal";
 import { assert } from "@kvs/env/internal";
 import { RowBytes } from "@kvs/txn";
+import { isArray } from "../language/filter/value-kind.ts";
 import { showValue } from "../language/show-value.ts";
 import { SPACE_BYTES, documentStart } from "../rows/rows.ts";
 import { indexError } from "./index-error.ts";
@@ -159,10 +160,6 @@ export function* membersOf(object: AnyDocument): Iterable<Member> {
     for (const [at, name] of lists.names.entries()) yield [name, lists.values[at]];
   else if (object instanceof Map) yield* object;
   else for (const name of Object.keys(object)) yield [name, memberOf(object, name)];
-}
-
-export function isArray(value: FieldValue): value is readonly DocumentValue[] {
-  return Array.isArray(value);
 }
 
 /** The error for a document with more than `DOCUMENT_ENTRIES_MAX` entries. */

@@ -297,3 +297,8 @@ class PathSearch {
     return isObject(element) && this.isFoundInObject(element, at);
   }
 }
+
+/** Whether a dotted path is `outer`, or leads into it. */
+export function isWithin(path: string, outer: string): boolean {
+  return path === outer || path.startsWith(`${outer}.`);
+}

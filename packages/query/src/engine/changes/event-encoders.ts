@@ -8,6 +8,7 @@ import {
   compareBytes,
   decodeExact,
   encodeDocument,
+  firstValue,
   toDate,
   toPlain,
   joinMembers,
@@ -407,12 +408,6 @@ function transactionMembers({ transaction }: LoggedChange): Record<string, Uint8
   const [session, number] = transaction;
   const lsid = { id: new UUID(session), uid: NO_USER };
   return { txnNumber: encodeDocument(BigInt(number)), lsid: encodeDocument(lsid) };
-}
-
-function firstValue(document: Uint8Array): Uint8Array {
-  const walk = new MemberWalk(document);
-  walk.find();
-  return document.subarray(walk.from, walk.to);
 }
 
 const ID = new MemberNames(new Set(["_id"]));

@@ -17,12 +17,12 @@ import {
   ObjectId,
   Timestamp,
   UUID,
+  isDate,
   prependMember,
 } from "@kvs/codec/internal";
 import { type KvsError, andThen, isKvsError } from "@kvs/env/internal";
 import { type LiveDocument } from "@kvs/protocol";
 import { QueryExecution } from "../../execution/query-execution.ts";
-import { isDate } from "../../language/filter/value-kind.ts";
 import { projectStored } from "../../language/projection/project-in-turns.ts";
 import { type SortKey, sortKeyOf, sortKeySoon } from "../../language/sort/sort-key.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";

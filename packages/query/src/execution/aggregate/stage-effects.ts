@@ -1,5 +1,6 @@
 /** What a stage does to the documents that pass it, as far as the rewriting of a pipeline has to know. */
 import { type DocumentValue, entriesIn, isDocument, memberOf } from "@kvs/codec/internal";
+import { isWithin } from "../../language/document-path.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
 import { type Value, isTruthy } from "../../language/expression/evaluation.ts";
 import { type PathMap } from "./match-conditions.ts";
@@ -168,10 +169,6 @@ function renamed(path: string, [leaf]: readonly Leaf[]): string | undefined {
 /** Whether `$project` includes or excludes a field; `undefined` if it computes it. */
 export function flagOf(value: DocumentValue): boolean | undefined {
   return typeof value === "boolean" || isNumber(value) ? isTruthy(value) : undefined;
-}
-
-function isWithin(path: string, outer: string): boolean {
-  return path === outer || path.startsWith(`${outer}.`);
 }
 
 function topOf(path: string): string {

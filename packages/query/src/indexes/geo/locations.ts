@@ -2,20 +2,22 @@
  * Which locations a document has at a path, and which values there a geo index refuses. The rules and codes are MongoDB's.
  * geo-rule.ts explains the parameter `readsPairsFirst`.
  */
-import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
+import { type AnyDocument, type DocumentValue } from "@kvs/codec/internal";
 import { type Sliced, atOnce } from "@kvs/env";
 import {
   type Grid,
   type Shape,
   isOnEarth,
+  membersOf,
   readLeadingPair,
   readPair,
   readShapeInSlices,
 } from "@kvs/geo/internal";
 import { type DocumentPath, valuesAt } from "../../language/document-path.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
+import { isArray } from "../../language/filter/value-kind.ts";
 import { showValue } from "../../language/show-value.ts";
-import { follow, isArray } from "../index-keys.ts";
+import { follow } from "../index-keys.ts";
 
 export interface Location {
   readonly shape: Shape;
@@ -154,9 +156,4 @@ function shapesBehindPair(
 
 function isEmpty(value: DocumentValue): boolean {
   return value === null || membersOf(value)?.length === 0;
-}
-
-function membersOf(value: DocumentValue | undefined): readonly DocumentValue[] | undefined {
-  if (isArray(value)) return value;
-  return isDocument(value) ? entriesOf(value).map(([, member]) => member) : undefined;
 }

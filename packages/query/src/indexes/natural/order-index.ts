@@ -14,7 +14,7 @@
  *
  * The catalog stores the index under the name `_id_`, which no user sees or drops. Format: docs/formats/insertion-order.md.
  */
-import { ByteWriter } from "@kvs/codec";
+import { ByteWriter, readUnsigned } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import type { Entry, Transactions } from "@kvs/txn";
 import { parsePath } from "../../language/document-path.ts";
@@ -70,10 +70,7 @@ export function numberOfEntry({ key }: Pick<Entry, "key">): number {
 
 /** Returns the number in the key of an entry, which begins at `from`. */
 export function numberOfKey(bytes: Uint8Array, from: number): number {
-  const start = from + NUMBER_AT;
-  let number = 0;
-  for (let at = start; at < start + NUMBER_BYTES; at++) number = number * 0x100 + bytes[at]!;
-  return number;
+  return readUnsigned(bytes, from + NUMBER_AT, NUMBER_BYTES);
 }
 
 /** The row keys of the entries whose numbers are above `number`. */

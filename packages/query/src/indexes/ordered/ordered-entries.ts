@@ -1,6 +1,7 @@
 import { type AnyDocument, type DocumentValue, isReadableKey } from "@kvs/codec/internal";
 import { assert } from "@kvs/env/internal";
 import { type DocumentPath, compilePath, indexOfName } from "../../language/document-path.ts";
+import { isArray } from "../../language/filter/value-kind.ts";
 import { showValue } from "../../language/show-value.ts";
 import {
   DOCUMENT_ENTRIES_MAX,
@@ -8,7 +9,6 @@ import {
   type IndexKeys,
   type KeyedEntry,
   follow,
-  isArray,
   refused,
   tooMany,
 } from "../index-keys.ts";

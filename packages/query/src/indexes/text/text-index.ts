@@ -1,11 +1,11 @@
 import type { AnyDocument } from "@kvs/codec";
 import { parsePath } from "../../language/document-path.ts";
+import { isArray } from "../../language/filter/value-kind.ts";
 import {
   DOCUMENT_ENTRIES_MAX,
   type KeyedEntry,
   PAUSE,
   follow,
-  isArray,
   refused,
   tooMany,
 } from "../index-keys.ts";

@@ -8,7 +8,7 @@ import {
   memberOf,
 } from "@kvs/codec/internal";
 import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol/internal";
-import { parsePath } from "../../language/document-path.ts";
+import { isWithin, parsePath } from "../../language/document-path.ts";
 import { pathsIn, parseProjection } from "../../language/projection/parse-projection.ts";
 import { showValue } from "../../language/show-value.ts";
 import { badDefinition } from "../index-error.ts";
@@ -107,10 +107,6 @@ function checkLeftOut(path: string, flags: Flags): void {
   const message = `${showValue(path)} is also a regular field of the index, so "wildcardProjection" must exclude it`;
   if (named !== undefined) throw badDefinition(message, 7_246_208);
   throw badDefinition(message, flags.at(-1)![0] > path ? 7_246_209 : 7_246_210);
-}
-
-function isWithin(path: string, root: string): boolean {
-  return path === root || path.startsWith(`${root}.`);
 }
 
 function isInclusion(flags: Flags): boolean {

@@ -5,13 +5,13 @@ import {
   isReadableKey,
 } from "@kvs/codec/internal";
 import { assert } from "@kvs/env/internal";
+import { isArray } from "../../language/filter/value-kind.ts";
 import { showValue } from "../../language/show-value.ts";
 import {
   DOCUMENT_ENTRIES_MAX,
   type FoundFlags,
   PAUSE,
   follow,
-  isArray,
   membersOf,
   refused,
   tooMany,

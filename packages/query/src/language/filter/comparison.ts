@@ -10,12 +10,13 @@ import {
   compareStrings,
   compareValues,
   entriesOf,
+  isDate,
   valueRank,
 } from "@kvs/codec/internal";
 import { type Collation, collate } from "../collation/collation.ts";
 import { type ValueQuestion } from "../document-path.ts";
 import { type ComparisonOperator, type ComparisonTest } from "./filter-node.ts";
-import { isArray, isDate, isObject } from "./value-kind.ts";
+import { isArray, isObject } from "./value-kind.ts";
 
 /**
  * Compiles a comparison with one value.

@@ -4,6 +4,7 @@ import {
   type DocumentValue,
   RegularExpression,
   documentOf,
+  isDate,
 } from "@kvs/codec/internal";
 import { WorkLimit } from "@kvs/geo";
 import {
@@ -21,7 +22,7 @@ import {
   FILTER_VALUES_MAX,
   type RegexTest,
 } from "./filter-node.ts";
-import { copyDate, isDate } from "./value-kind.ts";
+import { copyDate } from "./value-kind.ts";
 
 /** Each `$expr` and `$jsonSchema` may take milliseconds to compile, and as long for each document. */
 const WHOLE_TESTS_MAX = 100;

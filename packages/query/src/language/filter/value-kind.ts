@@ -1,10 +1,5 @@
 import { type AnyDocument, type DocumentValue, isDocument } from "@kvs/codec/internal";
 
-export function isDate(value: unknown): value is Date {
-  // oxlint-disable-next-line eslint/no-restricted-globals -- Asks for the class, reads no clock.
-  return value instanceof Date;
-}
-
 /** A copy of a date. */
 export function copyDate(date: Date): Date {
   // oxlint-disable-next-line eslint/no-restricted-globals -- With an argument it reads no clock.

@@ -5,12 +5,13 @@ import {
   type DocumentValue,
   MinKey,
   type Turns,
+  isDate,
 } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
 import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, readMember } from "../document-path.ts";
 import { ElementStack, PAUSE_WORK } from "../element-stack.ts";
-import { isArray, isDate, isObject } from "../filter/value-kind.ts";
+import { isArray, isObject } from "../filter/value-kind.ts";
 import { queryError } from "../query-error.ts";
 import { type SortSpec } from "./sort-spec.ts";
 
