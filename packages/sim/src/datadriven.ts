@@ -5,21 +5,10 @@ import { KvsError } from "@kvs/env";
  *
  *   # A comment. The blank line ends the directive.
  *   append term=3 to=(n1,n2) durable
- *   input lines, as many as needed
  *   ----
  *   expected output
  *
- * A word is bare (`durable`), has a value (`term=3`) or a list (`to=(n1,n2)`). Output that has
- * blank lines stands between doubled separators:
- *
- *   dump
- *   ----
- *   ----
- *   first part
- *
- *   second part
- *   ----
- *   ----
+ * A word is bare (`durable`), has a value (`term=3`) or a list (`to=(n1,n2)`).
  *
  * Source: the datadriven package of CockroachDB; the parser is our own.
  */
@@ -30,8 +19,6 @@ export class Directive {
   readonly command: string;
   /** The bare words after it, in order. */
   readonly words: readonly string[];
-  /** The lines between the command and its separator, joined by newlines. */
-  readonly input: string;
   /** What the file expects, without the last newline. */
   readonly expected: string;
   readonly #options: ReadonlyMap<string, readonly string[]>;
@@ -40,7 +27,6 @@ export class Directive {
     this.position = position;
     this.command = parts.command;
     this.words = parts.words;
-    this.input = parts.input;
     this.expected = parts.expected;
     this.#options = parts.options;
   }
@@ -92,7 +78,6 @@ export interface DirectiveParts {
   readonly command: string;
   readonly words: readonly string[];
   readonly options: ReadonlyMap<string, readonly string[]>;
-  readonly input: string;
   readonly expected: string;
 }
 
@@ -133,16 +118,7 @@ export function runDataDriven(
   return compare({ text, sections, outputs, rewrite: options.rewrite === true });
 }
 
-/**
- * The directives of a text, in order.
- *
- * @throws {KvsError} `SIM_DATADRIVEN_INVALID`
- */
-export function parseDirectives(text: string, file = "datadriven"): Directive[] {
-  return parseSections(text, file).map(({ directive }) => directive);
-}
-
-/** A directive and the lines of its output, separators included, as a half-open range. */
+/** A directive and the lines of its output, as a half-open range. */
 interface Section {
   readonly directive: Directive;
   readonly from: number;
@@ -162,33 +138,16 @@ function parseSections(text: string, file: string): Section[] {
       continue;
     }
     const position = `${file}:${at + 1}`;
-    const separator = lines.indexOf(SEPARATOR, at);
-    if (separator === -1) throw invalid(position, `"${line}" has no ${SEPARATOR} below it`);
-    const { expected, to } = parseOutput(lines, separator, position);
-    const parts = { ...parseCommand(line, position), expected };
-    const input = lines.slice(at + 1, separator).join("\n");
-    sections.push({ directive: new Directive(position, { ...parts, input }), from: separator, to });
+    if (lines[at + 1] !== SEPARATOR)
+      throw invalid(position, `"${line}" has no ${SEPARATOR} below it`);
+    const from = at + 2;
+    const blank = lines.indexOf("", from);
+    const to = blank === -1 ? lines.length : blank;
+    const parts = { ...parseCommand(line, position), expected: lines.slice(from, to).join("\n") };
+    sections.push({ directive: new Directive(position, parts), from, to });
     at = to;
   }
   return sections;
-}
-
-function parseOutput(
-  lines: readonly string[],
-  separator: number,
-  position: string,
-): { readonly expected: string; readonly to: number } {
-  if (lines[separator + 1] !== SEPARATOR) {
-    const blank = lines.indexOf("", separator);
-    const to = blank === -1 ? lines.length : blank;
-    return { expected: lines.slice(separator + 1, to).join("\n"), to };
-  }
-  for (let at = separator + 2; at + 1 < lines.length; at++) {
-    if (lines[at] !== SEPARATOR || lines[at + 1] !== SEPARATOR) continue;
-    if (lines[at + 2] === SEPARATOR) continue; // the output ends in a separator of its own
-    return { expected: lines.slice(separator + 2, at).join("\n"), to: at + 2 };
-  }
-  throw invalid(position, `the doubled ${SEPARATOR} is never closed by another two`);
 }
 
 function parseCommand(
@@ -262,21 +221,12 @@ function rewriteText(
   const rewritten: string[] = [];
   let copied = 0;
   for (const [at, { directive, from, to }] of sections.entries()) {
-    rewritten.push(...lines.slice(copied, from), ...formatOutput(outputs[at]!, directive));
+    const output = outputs[at] === "" ? [] : outputs[at]!.split("\n");
+    if (output.includes("")) throw directive.error("an output must not have a blank line");
+    rewritten.push(...lines.slice(copied, from), ...output);
     copied = to;
   }
   return [...rewritten, ...lines.slice(copied)].join("\n");
-}
-
-/** Doubles the separators where plain ones would be read back otherwise. */
-function formatOutput(output: string, directive: Directive): string[] {
-  const lines = output === "" ? [] : output.split("\n");
-  const isAmbiguous = lines.includes("") || lines[0] === SEPARATOR;
-  if (!isAmbiguous) return [SEPARATOR, ...lines];
-  if (output.includes(`${SEPARATOR}\n${SEPARATOR}`)) {
-    throw directive.error(`no output holds two lines of ${SEPARATOR} in a row`);
-  }
-  return [SEPARATOR, SEPARATOR, ...lines, SEPARATOR, SEPARATOR];
 }
 
 function describeFailure(directive: Directive, expected: string, actual: string): string {

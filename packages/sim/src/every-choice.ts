@@ -15,8 +15,6 @@ export interface Choices {
   pick<T>(items: readonly T[]): T;
   /** False, then true. */
   flag(): boolean;
-  /** The items in one of their orders. */
-  order<T>(items: readonly T[]): T[];
 }
 
 /** Questions one run may ask: no space this deep can be searched. */
@@ -35,10 +33,10 @@ export const CHOICES_MAX = 10_000;
  * @example
  * ```ts
  * const runs = everyChoice((choices) => {
- *   const items = choices.order(["a", "b", "c"]);
+ *   const items = [choices.pick(["a", "b", "c"])];
  *   if (choices.flag()) items.pop();
  * });
- * // runs === 12
+ * // runs === 6
  * ```
  *
  * Source: the exhaustive generator of TigerBeetle (matklad, "Generate All the Things", 2021).
@@ -120,13 +118,6 @@ class AnswerSheet implements Choices {
 
   flag(): boolean {
     return this.choose(2) === 1;
-  }
-
-  order<T>(items: readonly T[]): T[] {
-    const left = [...items];
-    const ordered: T[] = [];
-    while (left.length > 0) ordered.push(...left.splice(this.choose(left.length), 1));
-    return ordered;
   }
 
   /** Moves to the next combination. False: that was the last. */

@@ -9,6 +9,7 @@ import {
   type Trace,
   assert,
   createRandom,
+  noTestHooks,
   noTrace,
 } from "@kvs/env/internal";
 import { type DiskContext } from "./disk/disk-faults.ts";
@@ -25,8 +26,6 @@ import { toyTimeZones } from "./toy-time-zones.ts";
 export interface InstantWorldOptions {
   /** Default: `createRandom(0)`. */
   readonly random?: Random;
-  /** Names of deliberate bugs for which `TestHooks.hasMutant` answers yes. */
-  readonly mutants?: readonly string[];
   /** Other answers than "no" to the hooks' questions. */
   readonly hooks?: Partial<TestHooks>;
   readonly trace?: Trace;
@@ -65,7 +64,7 @@ export class InstantWorld {
 
   /** Attaches a process to `storage`. It lives until the storage is told of its death. */
   constructor(storage: SimStorage, options: InstantWorldOptions = {}) {
-    const { random = createRandom(0), mutants = [], trace = noTrace } = options;
+    const { random = createRandom(0), trace = noTrace } = options;
     const clock = this.#clock;
     const now = Promise.resolve();
     const isInTurn = options.answers === "in-turn";
@@ -89,12 +88,7 @@ export class InstantWorld {
       hashes: toyHashes,
       timeZones: toyTimeZones,
       trace,
-      hooks: {
-        buggify: () => false,
-        probe: () => undefined,
-        hasMutant: (name) => mutants.includes(name),
-        ...options.hooks,
-      },
+      hooks: { ...noTestHooks, ...options.hooks },
     };
   }
 

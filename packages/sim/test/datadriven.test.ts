@@ -1,7 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { type Directive, parseDirectives, runDataDriven } from "../src/datadriven.ts";
+import { type Directive, runDataDriven } from "../src/datadriven.ts";
 
 /** Runs a file of directives; with KVS_REWRITE=1 it takes what is printed as expected. */
 function runFile(url: URL, handler: (directive: Directive) => string): readonly string[] {
@@ -16,7 +16,6 @@ function runFile(url: URL, handler: (directive: Directive) => string): readonly 
 function calculator(): (directive: Directive) => string {
   let stack: number[] = [];
   return (directive) => {
-    const inputLines = directive.input === "" ? [] : directive.input.split("\n");
     switch (directive.command) {
       case "push":
         stack.push(...directive.words.map(Number));
@@ -28,14 +27,12 @@ function calculator(): (directive: Directive) => string {
         return `${stack.join(" ")}\n`;
       }
       case "sum": {
-        const all = [...directive.list("of"), ...directive.list("and"), ...inputLines];
+        const all = [...directive.list("of"), ...directive.list("and")];
         return String(all.reduce((sum, text) => sum + Number(text), 0));
       }
       case "clear":
         stack = [];
         return "";
-      case "paragraphs":
-        return inputLines.join("\n\n");
       default:
         throw directive.error(`unknown command ${directive.command}`);
     }
@@ -70,7 +67,6 @@ describe("rewriting", () => {
   const outputs: Record<string, string> = {
     plain: "new",
     none: "",
-    blank: "a\n\nb",
     separator: "----",
     inner: "a\n----",
     many: "1\n2\n3\n\n\n",
@@ -79,16 +75,15 @@ describe("rewriting", () => {
 
   test("replaces outputs, keeps everything else, and then the text passes", () => {
     const text =
-      "# head\n\nplain a=1\n----\nold\n\n# between\nblank\ninput\n----\n\nnone\n----\nold\nold\n\n" +
-      "separator\n----\ninner\n----\n\nseparator\n----\n\ninner\n----\n\nmany\n----\n----\nx\n\n----\n----\n# tail\n";
+      "# head\n\nplain a=1\n----\nold\n\n# between\nnone\n----\nold\nold\n\n" +
+      "separator\n----\n\ninner\n----\n\nmany\n----\nx\n\n# tail\n";
 
     const { text: rewritten, failures } = runDataDriven(text, print, { rewrite: true });
 
     expect(failures).toEqual([]);
     expect(rewritten).toBe(
-      "# head\n\nplain a=1\n----\nnew\n\n# between\nblank\ninput\n----\n----\na\n\nb\n----\n----\n\n" +
-        "none\n----\n\nseparator\n----\n----\n----\n----\n----\n\n" +
-        "separator\n----\n----\n----\n----\n----\n\ninner\n----\na\n----\n\nmany\n----\n1\n2\n3\n# tail\n",
+      "# head\n\nplain a=1\n----\nnew\n\n# between\n" +
+        "none\n----\n\nseparator\n----\n----\n\ninner\n----\na\n----\n\nmany\n----\n1\n2\n3\n\n# tail\n",
     );
   });
 
@@ -105,23 +100,24 @@ describe("rewriting", () => {
 });
 
 test("an output that no text can hold is refused when it is written", () => {
-  const print = (): string => "\n----\n----\na";
+  const print = (): string => "a\n\nb";
 
   expect(() => runDataDriven("a\n----\n", print, { rewrite: true })).toThrow(
-    "datadriven:1: no output holds two lines of ---- in a row",
+    "datadriven:1: an output must not have a blank line",
   );
 });
 
 test("words are bare, have a value, or a list", () => {
   const text = "put key=a=b term=3 to=( n1 , n2 ) empty=() durable (a b) none= -1\n----\n";
 
-  const [directive] = parseDirectives(text, "x.txt");
+  const directives: Directive[] = [];
+  runDataDriven(text, (each) => String(directives.push(each)), { file: "x.txt" });
+  const [directive] = directives;
 
   expect(directive).toMatchObject({
     position: "x.txt:1",
     command: "put",
     words: ["durable", "(a b)", "-1"],
-    input: "",
     expected: "",
   });
   expect(directive!.optionNames).toEqual(["key", "term", "to", "empty", "none"]);
@@ -143,7 +139,6 @@ test("words are bare, have a value, or a list", () => {
 
 test.each([
   ["\nput a\n", '2: "put a" has no ---- below it'],
-  ["put\n----\n----\na\n----\n", "1: the doubled ---- is never closed"],
   ["put a=(b\n----\n", "1: parentheses do not match"],
   ["put a=)b(\n----\n", "1: parentheses do not match"],
   ["a=1\n----\n", "1: a directive begins with a bare word"],

@@ -22,17 +22,17 @@ test("every combination is run once, in lexicographic order, and questions may d
   expect(runs).toBe(7);
 });
 
-test("flags and orders are exhaustive too", () => {
+test("flags and picks are exhaustive too", () => {
   const seen = new Set<string>();
 
   const runs = everyChoice((choices) => {
     const items = ["a", "b", "c"];
-    seen.add(`${choices.order(items).join("")} ${choices.flag()}`);
+    seen.add(`${choices.pick(items)} ${choices.flag()}`);
     expect(items).toEqual(["a", "b", "c"]);
   });
 
-  expect(runs).toBe(12);
-  expect(seen.size).toBe(12);
+  expect(runs).toBe(6);
+  expect(seen.size).toBe(6);
 });
 
 test("a body that asks nothing runs once", () => {

@@ -106,7 +106,7 @@ test("answers in turn let others run in between, in the same order every time", 
 
 test("latency, faults and sabotage are as asked for", async () => {
   const world = new InstantWorld(newStorage(), {
-    mutants: ["layer.bug"],
+    hooks: { hasMutant: (name) => name === "layer.bug" },
     disk: {
       plan: { latencyMinMicros: 2000 },
       onCall: ({ operation }) =>
