@@ -22,6 +22,8 @@ interface Site {
 /**
  * The test hooks of one simulation, shared by all its hosts.
  *
+ * The hooks are own properties, so a test can replace one with `{ ...hooks, buggify }`.
+ *
  * Each site draws from a stream of its own: a new site never changes what the others answer.
  *
  * Source: FoundationDB's BUGGIFY (25 % of the sites are on, and those fire at 25 %).
@@ -39,21 +41,19 @@ export class SimHooks implements TestHooks {
     this.#mutants = new Set(options.mutants);
   }
 
-  buggify(site: string): boolean {
+  readonly buggify = (site: string): boolean => {
     const found = this.#sites.get(site) ?? this.#register(site);
     found.askedCount++;
     if (!found.isActive || !found.random.chance(BUGGIFY_FIRE_PROBABILITY)) return false;
     found.firedCount++;
     return true;
-  }
+  };
 
-  probe(state: string): void {
+  readonly probe = (state: string): void => {
     this.#probes.set(state, (this.#probes.get(state) ?? 0) + 1);
-  }
+  };
 
-  hasMutant(mutant: string): boolean {
-    return this.#mutants.has(mutant);
-  }
+  readonly hasMutant = (mutant: string): boolean => this.#mutants.has(mutant);
 
   /** How often each rare state was reached, by name. */
   probes(): Record<string, number> {

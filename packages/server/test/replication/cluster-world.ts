@@ -210,9 +210,7 @@ export function programOf(
   return {
     ...world,
     hooks: {
-      buggify: (site) => hooks.buggify(site),
-      probe: (state) => hooks.probe(state),
-      hasMutant: (mutant) => hooks.hasMutant(mutant),
+      ...hooks,
       furtherFormats,
       threshold: (name, usual) => thresholds?.[name] ?? usual,
     },

@@ -230,11 +230,6 @@ function newerProgram(world: Environment): Environment {
   const { hooks } = world;
   return {
     ...world,
-    hooks: {
-      buggify: (site) => hooks.buggify(site),
-      probe: (state) => hooks.probe(state),
-      hasMutant: (mutant) => hooks.hasMutant(mutant),
-      furtherFormats: 1,
-    },
+    hooks: { ...hooks, furtherFormats: 1 },
   };
 }

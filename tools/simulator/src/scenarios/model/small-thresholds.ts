@@ -22,9 +22,8 @@ export function withSmallThresholds(environment: Environment, seed: number): Env
   return {
     ...environment,
     hooks: {
+      ...hooks,
       buggify: (site) => sites.get(site) === true || hooks.buggify(site),
-      probe: (state) => hooks.probe(state),
-      hasMutant: (mutant) => hooks.hasMutant(mutant),
       threshold(name, usual) {
         const small = pick(
           createRandom(seed).split(name),

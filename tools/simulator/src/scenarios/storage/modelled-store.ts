@@ -51,15 +51,7 @@ export class ModelledStore {
     options: LifeHooks = {},
   ): Promise<ModelledStore> {
     const given = environment.hooks;
-    const hooks: TestHooks =
-      newStoreFormat === undefined
-        ? given
-        : {
-            buggify: (site) => given.buggify(site),
-            probe: (state) => given.probe(state),
-            hasMutant: (mutant) => given.hasMutant(mutant),
-            newStoreFormat,
-          };
+    const hooks: TestHooks = newStoreFormat === undefined ? given : { ...given, newStoreFormat };
     const store = await Store.open({ ...environment, hooks }, storeOptions);
     return new ModelledStore(store, model, options);
   }

@@ -318,9 +318,8 @@ export class VerifyRun {
     return {
       ...world,
       hooks: {
+        ...hooks,
         buggify: (site) => site === "query.short-slices" || hooks.buggify(site),
-        probe: (state) => hooks.probe(state),
-        hasMutant: (mutant) => hooks.hasMutant(mutant),
         threshold: (key, usual) => (key === "verify.partBytes" ? this.#partBytes : usual),
         furtherFormats: Number(this.#upgraded.has(name)),
       },
