@@ -85,13 +85,7 @@ export class IndexPacker {
     this.#indexSpace = index.space;
     this.#hasTinyLimits = hooks.buggify("query.tiny-packs");
     this.#slice = this.#hasTinyLimits ? { ...slice, documents: TINY.documents } : slice;
-    this.#turns = {
-      shortDocument: rows.budget.shortDocument,
-      wait: () => {
-        if (this.#isStopped) throw stopped();
-        return rows.budget.wait();
-      },
-    };
+    this.#turns = turnsUntilStopped(rows, () => this.#isStopped);
     this.task = new BackgroundTask(rows.clock, () => this.#backlog.during(this.#stepInMemory()));
     this.#backlog = new Backlog(rows.clock, index.name, this.#slice, () => this.#onGrowth());
     catalogs.backlogs.add(index.space, this.#backlog);
@@ -297,13 +291,17 @@ function hasAscendingIds({ documents }: Slice): boolean {
   );
 }
 
-/** Ends the step of a packer that is stopped. */
-export function stopped(): KvsError {
-  return new KvsError(
-    "TXN_CLOSED",
-    "the database was closed while pending documents were being packed",
-    {
-      outcome: "none",
+/** The turns of a packer's steps. Once the packer is stopped, a step ends at its next pause. */
+export function turnsUntilStopped(
+  { budget }: UpkeepDependencies["rows"],
+  isStopped: () => boolean,
+): Turns {
+  return {
+    shortDocument: budget.shortDocument,
+    wait: () => {
+      if (!isStopped()) return budget.wait();
+      const message = "the database was closed while pending documents were being packed";
+      throw new KvsError("TXN_CLOSED", message, { outcome: "none" });
     },
-  );
+  };
 }

@@ -36,7 +36,7 @@ import {
 import { BackgroundTask } from "../../rows/background-task.ts";
 import { KEYS_AT_ONCE_MAX, type RowView } from "../../rows/row-access.ts";
 import { EXPIRY_MS } from "./expiry-schedule.ts";
-import { type IndexPackerDependencies, stopped } from "./index-packer.ts";
+import { type IndexPackerDependencies, turnsUntilStopped } from "./index-packer.ts";
 
 interface Limits {
   /** Of one commit. Half of it is packed at once, and writers wait at twice as much. */
@@ -114,13 +114,7 @@ export class SeriesPacker {
     this.#deps = deps;
     this.#limits = limitsOf(hooks);
     this.#expiredMs = rows.clock.monotonicMs();
-    this.#turns = {
-      shortDocument: rows.budget.shortDocument,
-      wait: () => {
-        if (this.#isStopped) throw stopped();
-        return rows.budget.wait();
-      },
-    };
+    this.#turns = turnsUntilStopped(rows, () => this.#isStopped);
     this.task = new BackgroundTask(rows.clock, () =>
       this.#backlog.during(deps.memory.run(space, () => this.#step())),
     );
