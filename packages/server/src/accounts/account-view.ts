@@ -27,8 +27,6 @@ export interface AccountView {
   user(name: string): UserAccount | undefined;
   key(id: string): KeyAccount | undefined;
   limitsOf(principal: Principal): CallerLimits | undefined;
-  /** Always `undefined`, by rule 1. */
-  whenCurrent(): Promise<void> | undefined;
   /**
    * Waits until the view has every change that was acknowledged before the call. Callers share the work: a node asks its
    * leader one question at a time.

@@ -145,10 +145,6 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     return ruledDatabase ?? visitedDatabase ?? (names.size === 1 ? [...names][0]! : "");
   }
 
-  whenCurrent(): undefined {
-    return undefined;
-  }
-
   catchUp(): Promise<void> {
     if (this.#holder.isWitness) return Promise.resolve();
     if (this.#asking === undefined) {

@@ -12,7 +12,6 @@ export interface NodeAnswers<T> {
   /** That of the node which serves the console comes first. */
   readonly answers: readonly { readonly node: string; readonly value: T }[];
   readonly failures: readonly { readonly node: string; readonly error: unknown }[];
-  readonly isCluster: boolean;
 }
 
 /** The options that send a call to one node. */
@@ -47,7 +46,7 @@ export async function askNodes<T>(
     outcome.status === "rejected" ? [{ node: names[at]!, error: outcome.reason as unknown }] : [],
   );
   if (answers.length === 0) throw failures[0]!.error;
-  return { answers, failures, isCluster: others.length > 0 };
+  return { answers, failures };
 }
 
 /** Why a node has given no answer, as sentences. The cluster has just listed the node, so "not found" means that it cannot be reached. */
