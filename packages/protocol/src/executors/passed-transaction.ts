@@ -40,11 +40,4 @@ export class PassedTransaction implements TransactionExecutor {
   }
 }
 
-interface InnerTransaction {
-  readonly id: string;
-  readonly isOpen: boolean;
-  readonly isAwaited?: boolean;
-  readonly takesAtCommit?: boolean;
-  readonly isCongested?: boolean;
-  readonly isBeginning?: boolean;
-}
+type InnerTransaction = Pick<TransactionExecutor, "id" | "isOpen"> & Partial<TransactionExecutor>;

@@ -92,16 +92,18 @@ export interface ConnectionHost {
   /** Absent where callers have no limits. */
   readonly limiter?: Limiter;
   /** Absent where the memory of cursors is not counted. */
-  readonly idleCursors?: IdleCursors;
+  readonly idleCursors?: IdleCursors | undefined;
   readonly operations: OperationRegistry;
   readonly metrics: ServerMetrics;
   readonly flusher: AnswerFlusher;
+  /** The time of a turn, which all connections share. Each begins at least one request. */
   readonly budget: TurnBudget;
   readonly isClosing: () => boolean;
   /** Finds another connection by its id. */
   readonly find: (connectionId: string) => ClientConnection | undefined;
   /** Called once, when a connection has closed and has released everything. */
   readonly onReleased: (client: ClientConnection) => void;
+  /** Ends the process because of a bug. */
   readonly crash: (error: unknown) => void;
 }
 
@@ -169,8 +171,7 @@ export class ClientConnection extends ManyFields {
       this.#hangUp(protocolError("OVERLOADED", "too many connections are waiting to log in"));
     });
     const sendsSingly = environment.hooks.buggify("server.single-answers");
-    const { clock } = environment;
-    const { memory } = environment;
+    const { clock, memory } = environment;
     this.#inbox = new Inbox(memory);
     this.#outbox = new Outbox({
       connection,

@@ -31,6 +31,7 @@ export interface CursorSource {
 }
 
 export interface CursorStep extends Batch<never> {
+  readonly id: number;
   readonly format: ItemWriter;
 }
 
@@ -50,7 +51,6 @@ export interface CursorTableOptions {
   /** How long a cursor stays open after the end of its last step. */
   readonly idleMs: number;
   readonly clock: Pick<Clock, "monotonicMs">;
-  readonly newCharge?: () => CursorCharge | undefined;
 }
 
 /**
@@ -107,11 +107,6 @@ export class CursorTable {
     return oldest !== undefined;
   }
 
-  /** Creates the memory charge of a new cursor, which is empty until the first step. */
-  newCharge(): CursorCharge | undefined {
-    return this.#options.newCharge?.();
-  }
-
   /** Charges a cursor's memory. Beyond the share, it closes abandoned cursors, or throws. */
   #chargeMemory(charge: CursorCharge, heldBytes: number): void {
     charge.hold(heldBytes);
@@ -153,7 +148,7 @@ export class CursorTable {
       const { items, isEnd, heldBytes = 0 } = await batches.next(bounds.itemsMax, bounds.bytesMax);
       if (isEnd) this.close(id);
       else if (charge !== undefined) this.#chargeMemory(charge, heldBytes);
-      return { items, isEnd, format };
+      return { id, items, isEnd, format };
     } catch (error) {
       this.close(id);
       throw error;

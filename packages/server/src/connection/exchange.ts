@@ -18,13 +18,7 @@
  *    current transaction that a later request could inherit.
  */
 import { type DocumentObject } from "@kvs/codec";
-import {
-  AssertionFailure,
-  type Clock,
-  type TestHooks,
-  type TurnBudget,
-  assert,
-} from "@kvs/env/internal";
+import { AssertionFailure, type Clock, type TestHooks, assert } from "@kvs/env/internal";
 import {
   CURSOR_BATCH_MAX,
   type DatabaseExecutor,
@@ -37,12 +31,9 @@ import {
   protocolError,
   toKvsError,
 } from "@kvs/protocol/internal";
-import { type ServerLimits } from "../base/server-limits.ts";
-import { type Admission } from "../limits/admission.ts";
-import { type IdleCursors } from "../limits/idle-cursors.ts";
 import { type Throttle } from "../limits/throttle.ts";
-import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type CallerTraces } from "./caller-traces.ts";
+import type { ConnectionHost } from "./client-connection.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { CursorTable, type Pace } from "./cursor-table.ts";
 import { type FrameReservation } from "./frame-reservation.ts";
@@ -88,7 +79,10 @@ export interface ClientRequest {
   readonly transaction: ClientTransaction | undefined;
 }
 
-export interface ExchangeDependencies {
+export interface ExchangeDependencies extends Pick<
+  ConnectionHost,
+  "limits" | "admission" | "metrics" | "budget" | "idleCursors" | "isClosing" | "crash"
+> {
   /** The connection's database, behind the guards for its caller. */
   readonly executor: DatabaseExecutor;
   /** Keeps the sessions of numbered writes. Undefined if the database does not support them. */
@@ -96,20 +90,12 @@ export interface ExchangeDependencies {
   readonly principal: Principal;
   readonly transactionPrefix?: string | undefined;
   readonly clock: Clock;
-  /** The time of a turn, which all connections share. Each begins at least one request. */
-  readonly budget: TurnBudget;
   readonly hooks: TestHooks;
-  readonly limits: ServerLimits;
-  readonly admission: Admission;
-  readonly metrics: ServerMetrics;
   readonly outbox: Outbox;
   /** Absent if no limit of a caller or an address can apply. */
   readonly throttle?: Throttle | undefined;
-  readonly idleCursors?: IdleCursors | undefined;
   /** Absent unless the server records traces. */
   readonly traces?: CallerTraces | undefined;
-  /** Whether the server refuses new requests. */
-  readonly isClosing: () => boolean;
   /** Renews the login with a further HELLO. Returns undefined if the HELLO has no credentials. */
   readonly renew: (hello: Uint8Array) => Promise<DocumentObject> | undefined;
   /**
@@ -117,8 +103,6 @@ export interface ExchangeDependencies {
    * `isOneOfMany` says that more responses may follow in this turn.
    */
   readonly settled: (isOneOfMany?: boolean) => void;
-  /** Ends the process because of a bug. */
-  readonly crash: (error: unknown) => void;
 }
 
 export class Exchange {
@@ -145,7 +129,6 @@ export class Exchange {
       cursorsMax: limits.cursorsMax,
       idleMs: limits.cursorIdleMs,
       clock: deps.clock,
-      newCharge: () => deps.idleCursors?.newCharge(deps.throttle?.owner?.name),
     });
     this.transactions = new TransactionTable({
       clock: deps.clock,

@@ -31,7 +31,7 @@ import {
   readTransactionOptions,
   requestFormat,
 } from "@kvs/protocol/internal";
-import { type Pace } from "./cursor-table.ts";
+import { type CursorStep, type Pace } from "./cursor-table.ts";
 import type { ClientRequest, Exchange } from "./exchange.ts";
 import { readAs } from "./request-header.ts";
 import { type Poll, type ResponseWriter } from "./responder.ts";
@@ -106,7 +106,8 @@ function openCursor(
   const isFeed = data.type === "follow";
   const holdsLog = isFeed || data.type === "copy";
   // An owner's share must not end a backup, a stream reader or other administrative work.
-  const charge = REQUEST_FORMATS[data.type].scope === "data" ? cursors.newCharge() : undefined;
+  const isCharged = REQUEST_FORMATS[data.type].scope === "data";
+  const charge = isCharged ? deps.idleCursors?.newCharge(deps.throttle?.owner?.name) : undefined;
   const own: GatewayCursorContext = { ...context, onCursorClosed: () => charge?.release() };
   const executor = transaction ?? deps.executor;
   const batches = executor.execute(data, own) as Batches<never> | Promise<Batches<never>>;
@@ -114,35 +115,26 @@ function openCursor(
     { batches: new OpenBatches(batches), format, transaction, holdsLog, isFeed, charge },
     gate.nowMs,
   );
-  responder.respondLater(request, stepCursor(exchange, id, itemsMax), STEP, () =>
-    cursors.close(id),
-  );
+  const step = stepCursor(exchange, id, itemsMax);
+  responder.respondLater(request, step, STEP, () => cursors.close(id));
 }
 
-interface StepResponse {
-  /** The id with which the client asks for the next step, or 0 after the last step. */
-  readonly cursor: number;
-  readonly items: readonly never[];
-  readonly format: ItemWriter;
-}
-
-async function stepCursor(
+function stepCursor(
   exchange: Exchange,
   id: number,
   wantedItems: number,
   pace?: Pace,
-): Promise<StepResponse> {
+): Promise<CursorStep> {
   const itemsMax = Math.max(1, Math.min(wantedItems, exchange.itemsMax));
   const bytesMax = exchange.gate.throttle?.stepBytes ?? CURSOR_BATCH_BYTES;
-  const { items, isEnd, format } = await exchange.cursors.step(id, { itemsMax, bytesMax, pace });
-  return { cursor: isEnd ? 0 : id, items, format };
+  return exchange.cursors.step(id, { itemsMax, bytesMax, pace });
 }
 
-const STEP: ResponseWriter<StepResponse> = {
+const STEP: ResponseWriter<CursorStep> = {
   fields: 2,
   itemsOf: ({ format }) => format,
-  write(frame, { cursor, items, format }) {
-    frame.uint(cursor);
+  write(frame, { id, items, isEnd, format }) {
+    frame.uint(isEnd ? 0 : id);
     frame.array(items.length * format.elements);
     for (const item of items) format.write(frame, item);
   },
@@ -158,10 +150,7 @@ const handleCursorNext: Handler = (exchange, request, reader) => {
 /** FOLLOW_NEXT cursor → as CURSOR_NEXT. Several may be in flight, and they end in their order. */
 const handleFollowNext: Handler = ({ cursors, responder }, request, reader) => {
   const id = reader.uint();
-  const step = cursors
-    .queueStep(id)
-    .then(({ items, isEnd, format }) => ({ cursor: isEnd ? 0 : id, items, format }));
-  responder.respondLater(request, step, FOLLOW_STEP, () => cursors.close(id));
+  responder.respondLater(request, cursors.queueStep(id), FOLLOW_STEP, () => cursors.close(id));
 };
 
 const FOLLOW_STEP: typeof STEP = { ...STEP, messageOf: ({ items }) => items.at(-1) };
