@@ -79,6 +79,13 @@ export function writeOpHeader(writer: ByteWriter, opcode: number, page: PageId):
   buffer[at + 4] = page >>> 24;
 }
 
+/** Writes an operation that removes `count` entries of a page, from `slot` on. */
+export function writeRemove(ops: ByteWriter, page: PageId, slot: number, count = 1): void {
+  writeOpHeader(ops, OP_REMOVE, page);
+  ops.u16(slot);
+  ops.u16(count);
+}
+
 /** Writes an `OP_IMAGE` operation, including its header, with the page's current contents. */
 export function writeImage(writer: ByteWriter, page: PageView): void {
   const { u8, base } = page;

@@ -18,7 +18,7 @@ import {
   viewOverflow,
   writeOverflow,
 } from "./overflow-value.ts";
-import { OP_REMOVE, writeOpHeader } from "./page-op.ts";
+import { writeRemove } from "./page-op.ts";
 import { type PageReader, type PageWriter, type UndoKind } from "./page-writer.ts";
 import { Probe } from "./probe.ts";
 import { writeRowInsert } from "./row.ts";
@@ -184,9 +184,7 @@ export class RowRemoval {
 
   writeRemove(leaf: LeafPlace, slot: number, count: number): void {
     const { ops } = this.#writer;
-    writeOpHeader(ops, OP_REMOVE, pageIdOf(leaf.view));
-    ops.u16(slot);
-    ops.u16(count);
+    writeRemove(ops, pageIdOf(leaf.view), slot, count);
     this.#writer.apply(leaf.frame);
   }
 

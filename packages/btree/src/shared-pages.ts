@@ -12,7 +12,7 @@ import {
 } from "@kvs/pager/internal";
 import { damagedValue } from "./btree-error.ts";
 import { PageEditor } from "./page-editor.ts";
-import { OP_REMOVE, writeOpHeader } from "./page-op.ts";
+import { writeRemove } from "./page-op.ts";
 import { type PageWriter } from "./page-writer.ts";
 import { Probe } from "./probe.ts";
 import { writeRowInsert } from "./row.ts";
@@ -143,9 +143,7 @@ export class SharedPages {
     const writer = this.#writer;
     const page = pageIdOf(this.#source);
     if (this.freedPage !== undefined) return this.roomyPages.forget(page);
-    writeOpHeader(writer.ops, OP_REMOVE, page);
-    writer.ops.u16(this.#sourceSlot);
-    writer.ops.u16(1);
+    writeRemove(writer.ops, page, this.#sourceSlot);
     writer.apply(this.#sourceFrame);
     this.roomyPages.note(page, freeBytes(this.#source));
   }

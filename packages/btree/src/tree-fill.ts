@@ -2,7 +2,7 @@ import { type Frame, PAGE_BYTES, type PageId, PageView, pageIdOf } from "@kvs/pa
 import { Descent } from "./descent.ts";
 import { Fence, commonPrefix } from "./fence.ts";
 import { PageEditor, type TreePageShape } from "./page-editor.ts";
-import { OP_REMOVE, writeOpHeader } from "./page-op.ts";
+import { writeRemove } from "./page-op.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
 import { separatorCellLength, writeSeparatorInsert } from "./row.ts";
@@ -138,7 +138,7 @@ export class TreeFill {
     writer.image(leftFrame);
     this.#rebuildRight(count);
     writer.image(rightFrame);
-    this.#writeRemove(parent, rightSlot);
+    writeRemove(writer.ops, pageIdOf(parent), rightSlot);
     writer.apply(parentFrame);
     writeSeparatorInsert(writer.ops, parent, rightSlot, { probe, hasVersion, child: rightId });
     writer.apply(parentFrame);
@@ -157,7 +157,7 @@ export class TreeFill {
     const next = nextPage(this.#right);
     this.#rebuildLeft(entryCount(this.#right), this.#high, next);
     writer.image(leftFrame);
-    this.#writeRemove(this.#descent.view, rightSlot);
+    writeRemove(writer.ops, pageIdOf(this.#descent.view), rightSlot);
     writer.apply(parentFrame);
     writer.free(freed);
     this.#end();
@@ -222,13 +222,6 @@ export class TreeFill {
   #copyOf(page: PageView): PageView {
     this.#copy.u8.set(page.u8.subarray(page.base, page.base + PAGE_BYTES));
     return this.#copy;
-  }
-
-  #writeRemove(parent: PageView, slot: number): void {
-    const { ops } = this.#writer;
-    writeOpHeader(ops, OP_REMOVE, pageIdOf(parent));
-    ops.u16(slot);
-    ops.u16(1);
   }
 
   #end(): void {

@@ -10,7 +10,7 @@ import {
 import { Descent } from "./descent.ts";
 import { Fence, commonPrefix } from "./fence.ts";
 import { PageEditor, type TreePageShape } from "./page-editor.ts";
-import { OP_REMOVE, writeOpHeader } from "./page-op.ts";
+import { writeRemove } from "./page-op.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
 import { findChild } from "./search.ts";
@@ -182,9 +182,7 @@ export class TreeMerge extends ManyFields {
     writer.begin("none");
     this.#rebuildLeft(parent, rightSlot, prefix);
     writer.image(leftFrame);
-    writeOpHeader(writer.ops, OP_REMOVE, pageIdOf(parent));
-    writer.ops.u16(rightSlot);
-    writer.ops.u16(1);
+    writeRemove(writer.ops, pageIdOf(parent), rightSlot);
     writer.apply(parentFrame);
     writer.free(freed);
     this.#end();

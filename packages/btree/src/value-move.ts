@@ -10,7 +10,7 @@ import {
   overflowAt,
   writeOverflow,
 } from "./overflow-value.ts";
-import { OP_REMOVE, writeOpHeader } from "./page-op.ts";
+import { writeRemove } from "./page-op.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
 import { NEWEST_VERSION } from "./probe.ts";
 import { RowFinder } from "./row-finder.ts";
@@ -190,9 +190,7 @@ export class ValueMove {
       writer.create(id, this.#target);
       writePageAs(this.#target, id, this.#sources[page]!);
     }
-    writeOpHeader(writer.ops, OP_REMOVE, pageIdOf(view));
-    writer.ops.u16(slot);
-    writer.ops.u16(1);
+    writeRemove(writer.ops, pageIdOf(view), slot);
     writer.apply(frame);
     const row = { probe, value: { flags: INFO_OVERFLOW, bytes, from: 0, to: bytes.length } };
     writeRowInsert(writer.ops, view, slot, row);
