@@ -129,3 +129,11 @@ export function ancestorsOf(cells: readonly number[]): number[] {
     .filter((cell) => !ranges.some(({ first, last }) => first <= cell && cell <= last))
     .toSorted((a, b) => a - b);
 }
+
+/** The cell in column `i` and row `j` of a level. */
+export interface Square {
+  readonly face: number;
+  readonly i: number;
+  readonly j: number;
+  readonly level: number;
+}

@@ -6,7 +6,7 @@
  * A cell is judged by the circle around it. That takes one distance, and errs only toward keeping a cell.
  */
 import { type Sliced, atOnce } from "@kvs/env";
-import { type Grid, LEAF_LEVEL, cellAt, cellOfPoint, vectorOnFace } from "./cells.ts";
+import { type Grid, LEAF_LEVEL, type Square, cellAt, cellOfPoint, vectorOnFace } from "./cells.ts";
 import { TOUCH } from "./edge.ts";
 import { type FlatRegion, type Region, type SphereRegion, isOnSphere } from "./region.ts";
 import { type Figure, type Shape, flatDistance } from "./shape.ts";
@@ -74,14 +74,6 @@ type FlatJudge = (center: Position, half: number) => Share;
 /** Judges the cell in column `i` and row `j` of a level. */
 type CellJudge = (face: number, i: number, j: number, level: number) => Share;
 
-interface Square {
-  readonly face: number;
-  readonly i: number;
-  readonly j: number;
-  readonly level: number;
-  readonly isFinal: boolean;
-}
-
 /** Splits the largest cells first, as long as their parts fit into `cellsMax`. The faces are kept in any case. It yields after each cell that it judges. */
 function* cover(
   faces: number,
@@ -89,7 +81,7 @@ function* cover(
   levelMax: number,
   cellsMax: number,
 ): Sliced<number[]> {
-  const queue: Square[] = [];
+  const queue: (Square & { readonly isFinal: boolean })[] = [];
   const offer = (face: number, i: number, j: number, level: number): undefined => {
     const share = judge(face, i, j, level);
     if (share !== "none")

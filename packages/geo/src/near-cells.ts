@@ -3,6 +3,7 @@ import {
   type CellRange,
   type Grid,
   LEAF_LEVEL,
+  type Square,
   cellAt,
   cellInGrid,
   cellOfPoint,
@@ -10,14 +11,6 @@ import {
 } from "./cells.ts";
 import { CELL_RADIUS_MAX } from "./covering.ts";
 import { type Position, RADIANS_PER_DEGREE, angleBetween, vectorOf } from "./vector.ts";
-
-/** The cell in column `i` and row `j` of a level. */
-interface Square {
-  readonly face: number;
-  readonly i: number;
-  readonly j: number;
-  readonly level: number;
-}
 
 export interface NearCell extends Square {
   /** No point of the cell is nearer to the center. It is an angle on the sphere, and has the grid's units in the plane. */

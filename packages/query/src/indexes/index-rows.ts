@@ -5,6 +5,7 @@ import {
   copyBytes,
   digestOf,
   encodeValueKey,
+  isReadableKey,
   readVarint,
   writeValueKey,
 } from "@kvs/codec/internal";
@@ -175,6 +176,11 @@ export function orderedPrefixOf(
   const hasCutId = !isUnique && (value[0]! & FLAG_ID_IN_VALUE) !== 0;
   const end = Math.min(SPACE_BYTES + FIELDS_BYTES_MAX, key.length - (hasCutId ? DIGEST_BYTES : 0));
   return end < key.length ? key.subarray(0, end) : undefined;
+}
+
+/** Whether `readValueKey` gives this value back as the document has it: rule 4. */
+export function isCovered(value: FieldValue): boolean {
+  return value !== undefined && value !== EMPTY_ARRAY && isReadableKey(value);
 }
 
 /** Rule 4. */

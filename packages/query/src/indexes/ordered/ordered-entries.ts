@@ -1,4 +1,4 @@
-import { type AnyDocument, type DocumentValue, isReadableKey } from "@kvs/codec/internal";
+import { type AnyDocument, type DocumentValue } from "@kvs/codec/internal";
 import { assert } from "@kvs/env/internal";
 import { type DocumentPath, compilePath, indexOfName } from "../../language/document-path.ts";
 import { isArray } from "../../language/filter/value-kind.ts";
@@ -13,7 +13,7 @@ import {
   tooMany,
 } from "../index-keys.ts";
 import type { EntrySources, Index, IndexLayout } from "../index-kind.ts";
-import { EMPTY_ARRAY, type FieldValue } from "../index-rows.ts";
+import { EMPTY_ARRAY, type FieldValue, isCovered } from "../index-rows.ts";
 
 /**
  * Finds the entries that an ordered index has for a document. Where paths meet arrays, the rules are MongoDB's:
@@ -221,8 +221,4 @@ function hasPosition({ names }: DocumentPath): boolean {
 
 function isMissing(value: FieldValue): boolean {
   return value === undefined;
-}
-
-function isCovered(value: DocumentValue | undefined): boolean {
-  return value !== undefined && isReadableKey(value);
 }

@@ -1,9 +1,4 @@
-import {
-  type AnyDocument,
-  type DocumentValue,
-  isDocument,
-  isReadableKey,
-} from "@kvs/codec/internal";
+import { type AnyDocument, type DocumentValue, isDocument } from "@kvs/codec/internal";
 import { assert } from "@kvs/env/internal";
 import { isArray } from "../../language/filter/value-kind.ts";
 import { showValue } from "../../language/show-value.ts";
@@ -17,7 +12,7 @@ import {
   tooMany,
 } from "../index-keys.ts";
 import type { Index } from "../index-kind.ts";
-import { EMPTY_ARRAY, type FieldValue } from "../index-rows.ts";
+import { EMPTY_ARRAY, type FieldValue, isCovered } from "../index-rows.ts";
 import { type Selection, selectionAt } from "./wildcard-definition.ts";
 import {
   INDEXED_PATH_CHARACTERS_MAX,
@@ -147,8 +142,4 @@ function isLong(value: DocumentValue | undefined): boolean {
   return (
     (typeof value === "string" || value instanceof Uint8Array) && value.length > LONG_VALUE_LENGTH
   );
-}
-
-function isCovered(value: FieldValue): boolean {
-  return value !== undefined && value !== EMPTY_ARRAY && isReadableKey(value);
 }

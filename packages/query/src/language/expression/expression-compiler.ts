@@ -5,7 +5,6 @@ import {
   DocumentBuilder,
   type DocumentObject,
   type DocumentValue,
-  MinKey,
   compareStrings,
   compareValues,
   entriesOf,
@@ -20,6 +19,7 @@ import { clusterTimeOf } from "@kvs/protocol/internal";
 import { type Collation, collate } from "../collation/collation.ts";
 import { SEARCH_META } from "../document-meta.ts";
 import { emptyNameCode, parsePath } from "../document-path.ts";
+import { rankBesideMissing } from "../sort/sort-key.ts";
 import { NO_MEMBER } from "../stored/path-reader.ts";
 import {
   DECIMAL_STEPS,
@@ -303,11 +303,6 @@ function compareByBytes(left: DocumentValue, right: DocumentValue, run: Evaluati
     run.weigh(right);
   }
   return compareValues(left, right);
-}
-
-function rankBesideMissing(value: Value): number {
-  if (value === undefined) return 0;
-  return value instanceof MinKey ? -1 : 1;
 }
 
 /** The members of a DBRef, the only names with `$` that a path may have. */

@@ -96,12 +96,13 @@ export function compareSortValues(
   if (typeof left === "string" && typeof right === "string") return compareStrings(left, right);
   if (isDate(left) && isDate(right)) return left.getTime() - right.getTime();
   if (left === undefined || right === undefined) {
-    return besideEmptyArray(left) - besideEmptyArray(right);
+    return rankBesideMissing(left) - rankBesideMissing(right);
   }
   return compareValues(left, right);
 }
 
-function besideEmptyArray(value: DocumentValue | undefined): number {
+/** Ranks a value against `undefined`, which sorts after `MinKey` and before every other value. */
+export function rankBesideMissing(value: DocumentValue | undefined): number {
   if (value === undefined) return 0;
   return value instanceof MinKey ? -1 : 1;
 }
