@@ -19,7 +19,8 @@ const USUAL = {
   /** The steps that a live query keeps: some thousand of short documents. A reader that is further behind gets the whole result. */
   liveHistoryBytes: 262_144,
   /** The rows that wait for live queries, and for each query that runs. Beyond it, queries run again. */
-  liveWaitingBytes: poolSize("liveCommits"),
+  // oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- for isolatedDeclarations
+  liveWaitingBytes: poolSize("liveCommits") as number,
   /** How far the stored ceiling of a collection's document versions rises at once. Each rise takes a commit. */
   versionStep: 1_000_000,
 } as const;

@@ -52,7 +52,7 @@ export class Publisher {
   /** In a replicated store, batches that end before this LSN join the newest entry. */
   #entryEndLsn = 0;
 
-  constructor(publishedTs: Timestamp, { isReplicated = false } = {}) {
+  constructor(publishedTs: Timestamp, { isReplicated = false }: { isReplicated?: boolean } = {}) {
     this.#publishedTs = publishedTs;
     this.#durableTs = publishedTs;
     this.#isReplicated = isReplicated;
