@@ -8,7 +8,7 @@ import { type InFlight, InFlightList } from "./in-flight-list.ts";
 import { type RequestHeader } from "./request-header.ts";
 import { shuttingDown } from "./shutdown.ts";
 import { type TransactionTable } from "./transaction-table.ts";
-import { WriteFence } from "./write-fence.ts";
+import { WriteFence } from "./retry-order.ts";
 import { WriteMargin } from "./write-margin.ts";
 
 /** The bytes of a request that is never limited count towards the rate only beyond this size. */
