@@ -71,7 +71,7 @@ export interface ClientRequest {
   readonly frame: ReceivedFrame;
   /** What the executor gets: the caller's wishes from the header, and the server's scope. */
   readonly context: RequestContext;
-  /** The sequence number of a write that the `WriteFence` orders, and 0 for other requests. */
+  /** The sequence number of a write that the `RetryOrder` orders, and 0 for other requests. */
   readonly sequence: number;
   /** Undefined unless the request waits for the caller's rate limits instead of being refused. */
   readonly pace: Pace | undefined;
@@ -301,7 +301,7 @@ export class Exchange {
   /** Closes idle cursors, and fails the requests whose deadline has passed. */
   sweep(nowMs: number): void {
     this.deps.metrics.expiredCursors.add(this.cursors.expire(nowMs));
-    this.gate.fence.sweep(nowMs);
+    this.gate.retryOrder.sweep(nowMs);
     this.responder.failExpired(nowMs);
   }
 

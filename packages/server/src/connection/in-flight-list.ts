@@ -40,7 +40,7 @@ export class InFlightList {
 export interface InFlight {
   readonly id: number;
   readonly kind: RequestKind;
-  /** The sequence number of a write that the `WriteFence` orders, and 0 for other requests. */
+  /** The sequence number of a write that the `RetryOrder` orders, and 0 for other requests. */
   readonly sequence: number;
   readonly bytes: number;
   readonly arrivedMs: number;

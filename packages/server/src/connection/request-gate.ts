@@ -8,7 +8,7 @@ import { type InFlight, InFlightList } from "./in-flight-list.ts";
 import { type RequestHeader } from "./request-header.ts";
 import { shuttingDown } from "./shutdown.ts";
 import { type TransactionTable } from "./transaction-table.ts";
-import { WriteFence } from "./retry-order.ts";
+import { RetryOrder } from "./retry-order.ts";
 import { WriteMargin } from "./write-margin.ts";
 
 /** The bytes of a request that is never limited count towards the rate only beyond this size. */
@@ -53,7 +53,7 @@ const ALLOWED_WHILE_CLOSING: ReadonlySet<RequestCode> = new Set([
  */
 export class RequestGate {
   readonly inFlight: InFlightList = new InFlightList();
-  readonly fence: WriteFence = new WriteFence();
+  readonly retryOrder: RetryOrder = new RetryOrder();
   readonly margin: WriteMargin = new WriteMargin();
   /** When the current slice of requests began. They all share this reading of the clock. */
   nowMs = 0;
@@ -137,12 +137,12 @@ export class RequestGate {
     return NEVER_LIMITED.has(code);
   }
 
-  /** @throws {KvsError} as `WriteFence.admit` and `requireCapacity`; `MEMORY_LIMIT`. */
+  /** @throws {KvsError} as `RetryOrder.admit` and `requireCapacity`; `MEMORY_LIMIT`. */
   admit(request: ClientRequest): void {
     const { header, frame, sequence } = request;
-    if (sequence !== 0) this.fence.admit(header.write!);
+    if (sequence !== 0) this.retryOrder.admit(header.write!);
     this.requireCapacity(request);
-    if (sequence !== 0) this.fence.closeExpired(header.write!, this.#deps.replica!);
+    if (sequence !== 0) this.retryOrder.closeExpired(header.write!, this.#deps.replica!);
     frame.reservation?.requireFit(frame.reader);
   }
 
@@ -164,7 +164,8 @@ export class RequestGate {
     if (!isLate && ((admission.hasCapacity && !isShed) || FREES_CAPACITY.has(kind.code))) return;
     if (ENDS_TRANSACTION.has(kind.code)) this.#transactions.discard(frame.reader.uint());
     if (!isLate) throw overloaded(admission);
-    if (sequence !== 0) this.fence.noteExpired(header.write!, frame.arrivedMs + header.timeoutMs);
+    if (sequence !== 0)
+      this.retryOrder.noteExpired(header.write!, frame.arrivedMs + header.timeoutMs);
     throw (this.#lateError ??= timeoutError("none"));
   }
 

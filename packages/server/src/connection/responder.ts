@@ -151,7 +151,7 @@ export class Responder {
 
   /** Responds with an error. `sequence` is `ClientRequest.sequence`. */
   refuse(id: number, error: KvsError, sequence = 0): void {
-    if (sequence !== 0) this.#gate.fence.noteRefusal(sequence, error);
+    if (sequence !== 0) this.#gate.retryOrder.noteRefusal(sequence, error);
     this.#deps.metrics.error(error.code);
     writeError(this.#deps.outbox.writer(), id, error);
   }

@@ -2,7 +2,7 @@ import { type KvsError, ignoreFailure } from "@kvs/env/internal";
 import { type HostedReplica, type NumberedWrite } from "@kvs/protocol";
 
 /** Errors whose cause may soon pass, and after which a client retries its writes in order. */
-const FENCING_CODES: ReadonlySet<string> = new Set(["NOT_LEADER", "OVERLOADED"]);
+const BLOCKING_CODES: ReadonlySet<string> = new Set(["NOT_LEADER", "OVERLOADED"]);
 
 /**
  * Keeps the numbered writes of one connection from overtaking a write that was refused and will be
@@ -10,12 +10,12 @@ const FENCING_CODES: ReadonlySet<string> = new Set(["NOT_LEADER", "OVERLOADED"])
  * write 6 of the same key arrives. The client would retry write 5 afterwards, and overwrite the
  * newer value. So later writes get the same error, until the client starts to retry.
  *
- *   open ──(a write is refused)──▶ closed ──(one is retried, or the first is given up)──▶ open
+ *   open ──(a write is refused)──▶ blocking ──(one is retried, or the first is given up)──▶ open
  */
-export class WriteFence {
-  /** The refusal that closed the fence; `undefined` while it is open. */
+export class RetryOrder {
+  /** The refusal that blocks later writes; `undefined` while none does. */
   #refusal: KvsError | undefined;
-  /** The lowest and the highest number of the writes refused since the fence closed. */
+  /** The lowest and the highest number of the writes refused since the blocking began. */
   #lowest = 0;
   #highest = 0;
   /** The writes that expired before they began. Each is kept until its client's timeout. */
@@ -42,9 +42,9 @@ export class WriteFence {
     this.#expired = this.#expired.filter(({ deadlineMs }) => deadlineMs > nowMs);
   }
 
-  /** Notes that a write has failed, and closes the fence if the client will retry the write. */
+  /** Notes that a write has failed, and blocks later writes if the client will retry it. */
   noteRefusal(sequence: number, error: KvsError): void {
-    if (error.outcome !== "none" || !FENCING_CODES.has(error.code)) return;
+    if (error.outcome !== "none" || !BLOCKING_CODES.has(error.code)) return;
     const isOpen = this.#refusal === undefined;
     this.#lowest = isOpen ? sequence : Math.min(this.#lowest, sequence);
     this.#highest = isOpen ? sequence : Math.max(this.#highest, sequence);

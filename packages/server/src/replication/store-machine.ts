@@ -127,15 +127,15 @@ export class StoreMachine
   }
 
   /** Applies committed entries. Returns a result for each, or `undefined` if all took effect. */
-  async apply(batch: EntryBatch, point: LogPoint): Promise<readonly CommandResult[] | undefined> {
+  async apply(entries: EntryBatch, point: LogPoint): Promise<readonly CommandResult[] | undefined> {
     let results: CommandResult[] | undefined;
     const commands: Command[] = [];
-    if (batch.kind === "command") {
-      const { data, offsets } = batch;
-      for (let at = 0; at < countOf(batch); at++) {
+    if (entries.kind === "command") {
+      const { data, offsets } = entries;
+      for (let at = 0; at < countOf(entries); at++) {
         const command = decodeCommand(data, offsets[at], offsets[at + 1]);
-        if (command.term !== batch.term) {
-          results ??= Array.from({ length: countOf(batch) });
+        if (command.term !== entries.term) {
+          results ??= Array.from({ length: countOf(entries) });
           results[at] = "refused";
         } else commands.push(command);
       }

@@ -4,7 +4,7 @@ export const mutants = [
     id: "server.apply-stale-terms",
     breaks: "what was evaluated in an earlier term takes effect",
     file: "packages/server/src/replication/store-machine.ts",
-    find: "if (command.term !== batch.term) {",
+    find: "if (command.term !== entries.term) {",
     replace: "if (command.term === -1) {",
     tests: {
       "packages/server/test/replication/stale-command.test.ts":
