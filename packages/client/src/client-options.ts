@@ -31,8 +31,8 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
    */
   readonly connectTimeoutMs?: number;
   /**
-   * The number of connections per node, from 1 to 16. Concurrent requests keep their order only
-   * with a single connection. Default: 1.
+   * The number of connections per node, from 1 to 16. Concurrent writes of one key keep their
+   * order only with a single connection. Default: 1.
    */
   readonly connections?: number;
   /**

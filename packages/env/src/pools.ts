@@ -1,6 +1,7 @@
 /**
  * The table of all pools that callers share. `MemoryBudget` and `Semaphore` take the name of a row,
- * so no pool exists outside this table.
+ * so no pool exists outside this table. Two counters on the path of every short request are not
+ * pools: the server's `Admission` counts requests in flight, and Raft's `EntryMemory` its entries.
  *
  * An owner may hold `share` of what the other owners leave of a pool, and a subject may hold half
  * of what the other subjects leave of that (subjects.ts). The pools overlap: together they are

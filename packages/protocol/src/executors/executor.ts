@@ -87,7 +87,8 @@ export interface ReadConsistency extends ReadOptions {
  * Executes requests.
  *
  * 1. A write is durable once its promise fulfils. Every failure is a `KvsError` with an accurate outcome, or a bug.
- * 2. A write started earlier in the same turn, or in an earlier one, takes effect before a later one.
+ * 2. Writes of one key take effect in call order. Only an embedded database orders other writes too.
+ *    The READMEs of `@kvs/client` and `@kvs/query` have the exact guarantees.
  * 3. The bytes of a synchronous answer are views, valid until the executor is used again. The caller owns the bytes of
  *    an asynchronous answer.
  */

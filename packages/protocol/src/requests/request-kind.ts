@@ -15,7 +15,7 @@ export interface RequestKind {
   readonly code: RequestCode;
   /** Its name in metrics and messages. */
   readonly name: string;
-  /** Whether it changes data: then its outcome matters, and it is repeated only if it is `none`. */
+  /** Whether it changes data. A write is resent only if it had no effect, or if it is numbered. */
   readonly isWrite: boolean;
   /** Whether it is valid on one connection only, and so is never retried on another. */
   readonly isBound: boolean;

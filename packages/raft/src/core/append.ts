@@ -11,7 +11,8 @@
  *
  * 1. Two logs that have the same term at one index are equal up to it.
  * 2. A leader only appends. A follower cuts off what differs from the leader's log, never what is committed.
- * 3. What is acknowledged is durable, on the leader's own disk, too.
+ * 3. A node counts towards a quorum only for entries that it has synced, and so does the leader.
+ *    Followers alone can commit an entry.
  *
  * Sources: Ongaro & Ousterhout (2014), §5.3, §5.4.2; pipelining: Ongaro's dissertation §10.2.
  */

@@ -71,12 +71,12 @@ export interface ConfirmedRead {
 /**
  * The work that a `RaftCore` asks its driver to do. Handle each `Ready` in order:
  *
- * 1. Send `messages`.
- * 2. If `number` is not 0, write `hardState`, `newBase`, `cutFrom`, `entries`, `repairs` and
- *    `receivedChunks`, in this order.
- * 3. Once these and all earlier writes are durable, send `afterPersist` and call
- *    `core.persisted(number)`. If a sync fails, stop the node.
- * 4. Handle `install`, `apply`, `reads`, `failedReads`, `wantedChunks` and `isSnapshotWanted`.
+ * - Send `messages`.
+ * - If `number` is not 0, write `hardState`, `newBase`, `cutFrom`, `entries`, `repairs` and
+ *   `receivedChunks`, in this order.
+ * - Once these and all earlier writes are durable, send `afterPersist` and call
+ *   `core.persisted(number)`. If a sync fails, stop the node.
+ * - Handle `install`, `apply`, `reads`, `failedReads`, `wantedChunks` and `isSnapshotWanted`.
  */
 export interface Ready {
   /**

@@ -1,6 +1,6 @@
 /**
- * Duty 5: gives committed entries to the state machine, in order, in slices after which everybody else
- * gets a turn; and runs what must not overlap with it, one thing after the other.
+ * Gives committed entries to the state machine, in order (duty 5 of core/ready.ts), and yields
+ * between slices. It also runs the work that must not overlap with that, one task at a time.
  */
 import { assert, Mutex } from "@kvs/env/internal";
 

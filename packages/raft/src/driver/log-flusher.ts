@@ -1,6 +1,6 @@
 /**
- * Duties 2 and 3: writes what Readys ask for, in order, and makes it durable; one sync serves all that
- * were written meanwhile.
+ * Writes what each `Ready` asks for to the `GroupLog`, in order, and makes it durable (duties 2 and
+ * 3 of core/ready.ts). One sync serves all that were written meanwhile.
  *
  * A full disk is waited for: the core sees a disk that hangs, and gives leadership away (core/slow-disk.ts). Any other
  * failure of a sync is final.

@@ -10,6 +10,10 @@
  * Whatever happens only wakes the node; its host calls `turn` once for all that happened in a turn of the event
  * loop, so that entries, messages and syncs go in batches.
  *
+ * On a follower, an entry passes `NetworkTransport`, `MultiRaft`, `received`, and then
+ * `stepAppendRequest` (core/append.ts), which appends it in memory. Once `LogFlusher` has synced
+ * it, `durable` sends the acknowledgement.
+ *
  * A submitter may answer its caller as soon as a command is committed. The command is then applied a turn later, while
  * the answer travels and the caller computes.
  *

@@ -9,7 +9,8 @@ export type LogWrite = Pick<Ready, "hardState" | "newBase" | "cutFrom" | "entrie
   Partial<Pick<Ready, "repairs">>;
 
 /**
- * Stores the log of one replica of one group. It must guarantee the following:
+ * Stores the log of one replica of one group. A server uses `WalGroupLog` (wal/wal-group-log.ts),
+ * whose sync ends in `GroupCommit` of `@kvs/wal`. An implementation must guarantee the following:
  *
  * 1. A `write` is durable once a later call of `sync` has resolved. Writes become durable in order.
  *    A crash may leave only the first part of a write.

@@ -41,9 +41,9 @@ export interface RaftCommitLogDependencies {
  * 1. `append` or `appendBlind` reserves disk space. `#submit` assigns the timestamp, claims the
  *    write's number (sessions/write-claims.ts), and passes a command (command.ts) to
  *    `RaftNode.submitFor`.
- * 2. In `RaftNode.turn`, the leader sends the entry to the followers. On each node, Raft's
- *    `LogFlusher` syncs it to the Raft log. The entry is committed once a majority of the voters
- *    has synced it.
+ * 2. In `RaftNode.turn` (driver/raft-node.ts of `@kvs/raft`), the leader sends the entry to the
+ *    followers. On each node, Raft's `LogFlusher` syncs it to the Raft log. The entry is committed
+ *    once a majority of the voters has synced it, which need not include the leader.
  * 3. On the leader and on each follower, Raft's `Applier` passes committed entries to
  *    `StoreMachine.apply` (store-machine.ts), which writes them to the store and the session table.
  *

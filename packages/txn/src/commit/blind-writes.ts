@@ -1,18 +1,24 @@
 /**
- * Blind writes: puts of one key that have read nothing. Two of them cannot conflict, and the commit log keeps their order. So
- * while they are among themselves they need neither a lock nor an entry in the conflict window, and get both only when
- * somebody comes who could tell. This file keeps that account; their path is `CommitPipeline.writeBlind`. The batches of
- * direct-writes.ts are blind writes of several keys.
+ * Blind writes are puts that read nothing. They cannot conflict with each other, and the commit log
+ * keeps their order, so they take no lock and no entry in the conflict window. When another write
+ * or a transaction begins, `lockAll` gives them both. The batches of direct-writes.ts are blind
+ * writes of several keys.
  *
  *   proposed ─────────────────────▶ committed: answered ──────────────────▶ published
  *       └── another asks for a lock, proposes, begins or watches ──▶ locked ──┘
  *
- * 1. One begins only while no transaction is open or prepared, nothing is watched, and nobody holds or guards its key.
- * 2. `lockAll` comes before every request for a lock, every entry of the window, and every new reader of the window. So
- *    their keys are still free then, the window stays in the order of the proposals, and all others find what they
- *    would have found had these writes locked from the start.
+ * `KeyRows` of `@kvs/query` offers each numbered put of up to 2 KiB that has no condition and no
+ * time to live. `CommitPipeline.writeBlind` accepts it if invariant 1 holds, the change log is off,
+ * and the commit log needs no wait. Raft reports the commit before the apply, unless applying lags.
+ *
+ * 1. A blind write begins only while no transaction is open or prepared, no call of
+ *    `Transactions.watching` runs, and nobody holds or guards its key.
+ * 2. `lockAll` comes before every request for a lock, and every new entry or reader of the window.
+ *    So the keys are still free then, the window stays in the order of the proposals, and all
+ *    others find what they would have found had these writes locked from the start.
  * 3. A key stays locked until every blind write of it is published, or has failed.
- * 4. One is answered before it is published only while no transaction is open: that could read past it.
+ * 4. A blind write is answered before it is published only while no transaction is open, because a
+ *    transaction could miss it.
  */
 import { type KvsError, assert } from "@kvs/env/internal";
 import { MAIN_TREE } from "../base/batch-format.ts";

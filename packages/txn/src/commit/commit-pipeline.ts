@@ -9,8 +9,9 @@
  *   embedded:  → apply → sync → publish → unlock
  *   cluster:   → replicate → apply → publish → unlock
  *
- *   order        An embedded store proposes writes in call order (write-order.ts). A cluster does
- *                not, but the writer of a hot key first lets its readers commit (hot-keys.ts).
+ *   order        An embedded store proposes all writes in call order (write-order.ts). A cluster
+ *                orders only the writes of one key, by their locks. There, the writer of a hot key
+ *                first lets its readers commit (hot-keys.ts).
  *   lock         The write takes exclusive locks on its keys.
  *   evaluate     An autocommit write (a write outside any transaction) reads its rows and returns
  *                mutations. A transaction has done that before its commit.
