@@ -263,3 +263,25 @@ test("a host gets another disk only while it is down: wiped, or as it once was",
 
   expect(sizes).toEqual([undefined, 10, 10, undefined]);
 });
+
+test("readMicros delays only reads, and reads under way overlap", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const endsMicros: number[] = [];
+  const host = simulation.addHost("n1", {
+    main: async ({ disk }) => {
+      const file = await disk.open("a", { create: true });
+      await writeFullyAt(file, new Uint8Array(3), 0);
+      await file.datasync();
+      endsMicros.push(simulation.nowMicros);
+      await Promise.all([0, 1, 2].map((position) => file.readAt(new Uint8Array(1), position)));
+      endsMicros.push(simulation.nowMicros);
+      await file.readAt(new Uint8Array(1), 0);
+      endsMicros.push(simulation.nowMicros);
+    },
+  });
+  host.configureDisk({ readMicros: 2000 });
+
+  await simulation.run();
+
+  expect(endsMicros).toEqual([0, 2000, 4000]);
+});

@@ -43,6 +43,11 @@ export interface DiskFaultPlan {
   readonly latencyMeanMicros?: number;
   /** Syncs and durable writes take this much longer, as on a throttled volume. Default: 0. */
   readonly syncMicros?: number;
+  /**
+   * Each `readAt` takes this much longer. Reads under way overlap, as on a network volume.
+   * Default: 0.
+   */
+  readonly readMicros?: number;
   /** The system can do a `tryReadAt` or `tryWriteAt` in its memory; else it answers `undefined`. */
   readonly inMemory?: number;
   /** A call takes up to `stallMaxMicros` (default: 30 s) longer. */

@@ -89,6 +89,7 @@ export class VerdictSource {
     const mean = plan.latencyMeanMicros ?? 0;
     let micros = plan.latencyMinMicros ?? 0;
     if (SYNCS.has(operation)) micros += plan.syncMicros ?? 0;
+    if (operation === "readAt") micros += plan.readMicros ?? 0;
     if (mean > 0) micros += -Math.log(1 - this.stream("latency").nextFloat()) * mean;
     let stallMicros = 0;
     if ((plan.stall ?? 0) > 0) {

@@ -7,6 +7,7 @@ import { MISSING_DISK_FAULT } from "./cluster/missing-disk.ts";
 import { ADDRESS_FAULT } from "./cluster/new-addresses.ts";
 import { ROLLING_FAULT } from "./cluster/rolling-restart.ts";
 import { FLOOD_FAULT } from "./disk-space.ts";
+import { SLOW_READS_FAULT, hasSlowReads } from "./slow-reads.ts";
 import { SEEDS_PER_STRESS, STRESS_FAULTS } from "./stress.ts";
 
 /** One in so many seeds verifies its copies during the faults. */
@@ -45,12 +46,14 @@ export const clusterScenario: Scenario = {
     ADDRESS_FAULT,
     FLOOD_FAULT,
     FULL_FOLLOWERS_FAULT,
+    SLOW_READS_FAULT,
     ...STRESS_FAULTS,
   ],
   run: (seed, options) =>
     new ClusterRun(seed, options, {
       verifies: seed % SEEDS_PER_SCHEDULE === SEEDS_PER_SCHEDULE - 1,
       hasFieldLists: seed % SEEDS_PER_FIELD_LISTS === 0,
+      hasSlowReads: hasSlowReads(seed),
       // Transfers end transactions, so they would hide whether a leader can stay.
       ...(seed % SEEDS_PER_STRESS === 0 && { hasStress: true, canTransfer: false }),
     }).run(),

@@ -6,6 +6,7 @@ import {
   type Scenario,
 } from "../scenario.ts";
 import { FLOOD_FAULT } from "./disk-space.ts";
+import { SLOW_READS_FAULT } from "./slow-reads.ts";
 import { StorageRun } from "./storage/storage-run.ts";
 
 /**
@@ -22,6 +23,7 @@ export const storageScenario: Scenario = {
     CRASH_POINTS_IN_RECOVERY,
     CRASH_IMAGES,
     FLOOD_FAULT,
+    SLOW_READS_FAULT,
   ],
   run: (seed, options) => new StorageRun(seed, options).run(),
 };

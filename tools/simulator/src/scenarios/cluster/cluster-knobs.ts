@@ -54,6 +54,8 @@ export interface ClusterKnobs {
   readonly verifies?: boolean;
   /** Whether the run has a phase of `Stress`. */
   readonly hasStress?: boolean;
+  /** Whether the nodes' disks read slowly during the faults. */
+  readonly hasSlowReads?: boolean;
   /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */
   readonly uncommittedMaxBytes: number | undefined;
 }

@@ -15,6 +15,7 @@ import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.
 import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace, hasBeenFull } from "../disk-space.ts";
 import { createModelWorkloads } from "../model/model.ts";
+import { slowDownReads } from "../slow-reads.ts";
 import { connect, openerOfOther } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
 import { ClusterClient } from "./cluster-client.ts";
@@ -135,8 +136,12 @@ export class ClusterRun {
   }
 
   async #safety(): Promise<void> {
-    const { plan, safetyMs, fillsFollowers } = this.fleet.deps.knobs;
+    const { plan, safetyMs, fillsFollowers, hasSlowReads, nodes } = this.fleet.deps.knobs;
     const nemesis = startNemesis(this.simulation, plan);
+    if (hasSlowReads === true) {
+      const hosts = nodes.map((name) => this.fleet.host(name));
+      slowDownReads(this.simulation, hosts, this.#random.split("slow reads"));
+    }
     const troubles = this.#startTroubles();
     if (fillsFollowers) fillFollowers(this.fleet);
     await this.driver.forMs(safetyMs);

@@ -35,6 +35,7 @@ import { requireSilence } from "./canary.ts";
 import { runDatabaseLives } from "./database-lives.ts";
 import { HotCopies } from "./hot-copies.ts";
 import { DiskSpace } from "../disk-space.ts";
+import { hasSlowReads, slowDownReads } from "../slow-reads.ts";
 import { ImageOracle } from "./image-oracle.ts";
 import { readPagePartition } from "./page-partition.ts";
 import { type StoreKnobs, drawStoreKnobs } from "./store-knobs.ts";
@@ -139,6 +140,9 @@ export class StorageRun {
     const simulation = this.#simulation;
     this.#host.start((environment) => this.#live(environment));
     const nemesis = startNemesis(simulation, this.#drawPlan());
+    if (hasSlowReads(simulation.seed)) {
+      slowDownReads(simulation, [this.#host], this.#random.split("slow reads"));
+    }
     await this.#runUntil(SAFETY_MS);
     nemesis.heal();
     this.#isHealed = true;
