@@ -6,10 +6,12 @@ import { type PageReader } from "./page-writer.ts";
 import { Probe } from "./probe.ts";
 import { findChild, findChildBefore, touchLeaf } from "./search.ts";
 import {
+  INFO_VERSION,
   LEVEL_MAX,
   childAt,
   copyKey,
   entryCount,
+  entryInfo,
   pageLevel,
   separatorVersion,
   treeIdOf,
@@ -33,6 +35,11 @@ export class Descent {
    * A view of the page that the search reached. Valid only in the current turn of the event loop.
    */
   readonly view: PageView = new PageView();
+  /**
+   * Whether the upper bound of the page that the search reached has a version. Only then can the
+   * versions of a key continue in the next page.
+   */
+  endsWithinKey = false;
   readonly tree: TreeState;
   readonly #pages: PageReader;
   /** Page ids by level, from the root's down to `#level`. */
@@ -128,9 +135,7 @@ export class Descent {
       if (treeIdOf(view) !== this.tree.treeId) throw damagedPage(id, "it belongs to another tree");
       if (level === target) return frame;
       assert(level > target, "a way goes down");
-      this.#path[level - 1] = withFences
-        ? this.#follow(isBefore)
-        : childAt(view, findChild(view, this.probe));
+      this.#path[level - 1] = this.#follow(withFences, isBefore);
       this.#level = level - 1;
     }
   }
@@ -139,16 +144,20 @@ export class Descent {
     this.#structure = this.tree.structureVersion;
     this.#rootLevel = -1;
     this.#level = -1;
+    this.endsWithinKey = false;
     this.low.clear();
     this.high.clear();
   }
 
-  /** Takes the fences of the child that the probe belongs to, and returns that child. */
-  #follow(isBefore: boolean): PageId {
+  /** Returns the child that the probe belongs to, and notes its bounds. */
+  #follow(withFences: boolean, isBefore: boolean): PageId {
     const { view, probe } = this;
     const slot = isBefore ? findChildBefore(view, probe) : findChild(view, probe);
-    if (slot >= 0) this.#take(this.low, slot);
-    if (slot + 1 < entryCount(view)) this.#take(this.high, slot + 1);
+    if (withFences && slot >= 0) this.#take(this.low, slot);
+    if (slot + 1 < entryCount(view)) {
+      this.endsWithinKey = (entryInfo(view, slot + 1) & INFO_VERSION) !== 0;
+      if (withFences) this.#take(this.high, slot + 1);
+    }
     return childAt(view, slot);
   }
 

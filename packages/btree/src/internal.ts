@@ -18,11 +18,12 @@ export {
 export { OverflowWriter } from "./overflow-writer.ts";
 export { PAGE_MOVE_FRAMES, PageMove } from "./page-move.ts";
 export { OP_BITS, OP_INSERT, writeImage, writeOpHeader } from "./page-op.ts";
-export { type PageMaker } from "./page-writer.ts";
+export { type PageMaker, type RowChange } from "./page-writer.ts";
 export { NEWEST_VERSION } from "./probe.ts";
 export { RandomDescent } from "./random-descent.ts";
 export { RangeEstimator } from "./range-estimate.ts";
 export { type ReplacedRowListener, ReplacedRows } from "./replaced-rows.ts";
+export { valueBytesAt } from "./row.ts";
 export { TailMove } from "./tail-move.ts";
 export { TreeFill } from "./tree-fill.ts";
 export {

@@ -154,6 +154,12 @@ export function readOverflow(bytes: Uint8Array, from: number, to: number): Overf
   return { ...value, tail: { ...tail, inline: new Uint8Array(tail.inline) } };
 }
 
+/** Returns the uncompressed length of the value whose descriptor begins at `from`. */
+export function plainLengthAt(bytes: Uint8Array, from: number): number {
+  const flagged = readU32(bytes, from);
+  return flagged >= PACKED_FLAG ? readU32(bytes, from + FIXED_BYTES) : flagged % TAIL_FLAG;
+}
+
 /** As `readOverflow`, but the inline bytes of a tail are a view of `bytes`. */
 export function viewOverflow(bytes: Uint8Array, from: number, to: number): OverflowValue {
   if (to - from < FIXED_BYTES + EXTENT_BYTES) throw damagedValue("its descriptor is invalid");

@@ -1,5 +1,6 @@
 import { type ByteWriter } from "@kvs/codec";
 import { type Frame, type PageId, type PageView, type Extent } from "@kvs/pager";
+import { type Probe } from "./probe.ts";
 
 /**
  * The interface through which a tree changes pages, in a series of atomic mini-transactions. The
@@ -40,8 +41,12 @@ export interface PageWriter {
   /** Ensures that the extent's bitmap page is available, so that `free` can change it. */
   needBits(extent: Extent<PageId>): void;
 
-  /** Begins the mutate phase. `undo` says how to roll the mini-transaction back. */
-  begin(undo: UndoKind): void;
+  /**
+   * Begins the mutate phase. `undo` says how to roll the mini-transaction back.
+   *
+   * @param change Describes the row that `TreeWriter.insert` adds. It is valid only during the call.
+   */
+  begin(undo: UndoKind, change?: RowChange): void;
   /**
    * The writer for the next page operation. Write the operation, then call `apply`. The writer is
    * valid only until that call.
@@ -83,6 +88,16 @@ export type PageMaker = Pick<
  * - `none`: do nothing. Splits, merges and removals of obsolete rows are not undone.
  */
 export type UndoKind = "row" | "rows" | "pages" | "none";
+
+/** What a new row changes. A length is that of the uncompressed value, or -1 if there is no value. */
+export interface RowChange {
+  readonly treeId: number;
+  /** The row's key and version. */
+  readonly probe: Probe;
+  /** The length of the value in the key's previous version. */
+  readonly oldBytes: number;
+  readonly newBytes: number;
+}
 
 /** Read access to cached pages. A page that is not cached causes a `PageMiss`. */
 export interface PageReader {

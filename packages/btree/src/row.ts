@@ -1,13 +1,19 @@
 import { type ByteWriter, copyBytes } from "@kvs/codec/internal";
 import { type PageId, type PageView, pageIdOf } from "@kvs/pager/internal";
+import { plainLengthAt } from "./overflow-value.ts";
 import { OP_INSERT, OP_REPLACE, writeOpHeader } from "./page-op.ts";
 import { type Probe } from "./probe.ts";
 import {
   HEAD_BYTES,
+  INFO_OVERFLOW,
+  INFO_TOMBSTONE,
   INFO_VERSION,
   INTERIOR_REST_OFFSET,
   LEAF_REST_OFFSET,
   VERSION_BYTES,
+  cellValueAt,
+  cellValueLength,
+  entryInfo,
   prefixLength,
 } from "./tree-page.ts";
 
@@ -23,6 +29,20 @@ export interface RowValue {
    * stores them, and writes their location into `bytes`.
    */
   readonly piece?: Uint8Array | undefined;
+}
+
+/** Returns the uncompressed length of a row's value, or -1 for a tombstone. */
+export function valueBytesOf({ flags, bytes, from, to }: RowValue): number {
+  if ((flags & INFO_TOMBSTONE) !== 0) return -1;
+  return (flags & INFO_OVERFLOW) === 0 ? to - from : plainLengthAt(bytes, from);
+}
+
+/** Internal to KVS. As `valueBytesOf`, for a row in a leaf. It reads no other page. */
+export function valueBytesAt(page: PageView, slot: number): number {
+  const info = entryInfo(page, slot);
+  if ((info & INFO_TOMBSTONE) !== 0) return -1;
+  if ((info & INFO_OVERFLOW) === 0) return cellValueLength(page, slot);
+  return plainLengthAt(page.u8, cellValueAt(page, slot));
 }
 
 /** Length of the cell that such a row gets in this leaf. */

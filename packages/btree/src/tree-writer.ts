@@ -3,10 +3,18 @@ import { type PageId, type Extent } from "@kvs/pager";
 import { BulkInsert } from "./bulk-insert.ts";
 import { Descent } from "./descent.ts";
 import { setPiecePlace } from "./overflow-value.ts";
-import { type PageReader, type PageWriter } from "./page-writer.ts";
+import { type PageReader, type PageWriter, type RowChange } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
+import { RowFinder } from "./row-finder.ts";
 import { type LeafPlace, RowRemoval } from "./row-removal.ts";
-import { type RowValue, leafCellLength, writeRowInsert, writeRowReplace } from "./row.ts";
+import {
+  type RowValue,
+  leafCellLength,
+  valueBytesAt,
+  valueBytesOf,
+  writeRowInsert,
+  writeRowReplace,
+} from "./row.ts";
 import { hasKey, lowerBound } from "./search.ts";
 import { SharedPages } from "./shared-pages.ts";
 import {
@@ -56,6 +64,10 @@ export class TreeWriter extends ManyFields {
   readonly #lastKey: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
   /** What the operation is busy with besides its row. */
   #detour: "none" | "split" | "merge" = "none";
+  /** Its `oldBytes` is `NOT_FOUND_YET` until an insert has looked for the previous version. */
+  readonly #change: { -readonly [Field in keyof RowChange]: RowChange[Field] };
+  /** The search for a previous version that may lie in a later leaf, while it is under way. */
+  #search: Descent | undefined = undefined;
   #hasVacuumed = false;
   /** How many new keys in a row went closely behind the one before, and where the last went; slot -1 after a split. */
   readonly #run = { length: 0, frame: 0, slot: -1 };
@@ -77,6 +89,7 @@ export class TreeWriter extends ManyFields {
     this.#removal = new RowRemoval(tree, pages, writer);
     this.#shared = new SharedPages(tree, writer);
     this.#leaf = { frame: 0, view: this.#descent.view };
+    this.#change = { treeId: tree.treeId, probe: this.#descent.probe, oldBytes: -1, newBytes: -1 };
     this.#isSeen = options.isSeen;
   }
 
@@ -112,6 +125,8 @@ export class TreeWriter extends ManyFields {
     this.#removal.begin();
     this.#detour = "none";
     this.#hasVacuumed = false;
+    this.#change.oldBytes = NOT_FOUND_YET;
+    this.#search = undefined;
   }
 
   /**
@@ -133,14 +148,26 @@ export class TreeWriter extends ManyFields {
       this.#run.slot = -1;
       return false;
     }
+    if (this.#search !== undefined) return this.#searchPrevious();
     this.#needLeaf(false);
     const { view, probe } = this.#descent;
     const slot = lowerBound(view, probe);
+    const hasPrevious = slot < entryCount(view) && hasKey(view, slot, probe, false);
+    if (this.#change.oldBytes === NOT_FOUND_YET) {
+      if (slot === entryCount(view) && this.#descent.endsWithinKey) return this.#searchPrevious();
+      this.#change.oldBytes = hasPrevious ? valueBytesAt(view, slot) : -1;
+    }
+    return this.#insertAt(slot, hasPrevious, value, horizon);
+  }
+
+  /** @param hasPrevious Whether the row at `slot` of the leaf has the same key. */
+  #insertAt(slot: number, hasPrevious: boolean, value: RowValue, horizon: number): boolean {
+    const { view, probe } = this.#descent;
     const cell = leafCellLength(view, probe, value);
     assert(cell <= LEAF_CELL_BYTES_MAX, "a long value has pages of its own");
     let staleFrom = 0;
     let staleTo = 0;
-    if (slot < entryCount(view) && hasKey(view, slot, probe, false)) {
+    if (hasPrevious) {
       if (leafVersion(view, slot) === probe.version) return this.#replace(slot, value, horizon);
       staleFrom = this.#staleFrom(slot, horizon);
       staleTo = this.#staleTo(slot, staleFrom);
@@ -199,12 +226,30 @@ export class TreeWriter extends ManyFields {
   }
 
   /** Begins the mini-transaction that inserts a row, and stores the row's piece in it. @throws {PageMiss} before that. */
-  #beginRow({ piece, bytes, from }: RowValue): void {
-    if (piece === undefined) return this.#writer.begin("row");
+  #beginRow(value: RowValue): void {
+    const { piece, bytes, from } = value;
+    this.#change.newBytes = valueBytesOf(value);
+    if (piece === undefined) return this.#writer.begin("row", this.#change);
     this.#shared.reserve(piece.length);
     setPiecePlace(bytes, from, this.#shared);
-    this.#writer.begin("row");
+    this.#writer.begin("row", this.#change);
     this.#shared.add(piece);
+  }
+
+  /**
+   * Looks for the key's previous version in the following leaves. It begins one of them if an undo
+   * has removed the newer versions from this leaf.
+   */
+  #searchPrevious(): false {
+    if (this.#search === undefined) {
+      this.#search = new Descent(this.#tree, this.#pages);
+      this.#search.probe.copyFrom(this.#descent.probe);
+    }
+    const finder = new RowFinder(this.#pages);
+    const isFound = finder.findBy(this.#search);
+    this.#change.oldBytes = isFound ? valueBytesAt(finder.view, finder.slot) : -1;
+    this.#search = undefined;
+    return false;
   }
 
   #noteInsert(slot: number): void {
@@ -371,6 +416,7 @@ export class TreeWriter extends ManyFields {
 /** So many rows make a run, if each passes at most one older row. */
 const RUN_ROWS = 8;
 const RUN_STEP_MAX = 2;
+const NOT_FOUND_YET = -2;
 const NO_SLOTS: readonly number[] = [];
 /** What nobody can need is not brought back. */
 const UPKEEP = { undo: "none", freesValues: true } as const;

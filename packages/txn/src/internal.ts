@@ -38,3 +38,4 @@ export { HybridClock, timestampFromMs, timestampToMs } from "./base/timestamp.ts
 export { UNORDERED } from "./commit/autocommit-write.ts";
 export { decodePreparedRow } from "./commit/prepared-format.ts";
 export { isStoreDamage } from "./base/txn-error.ts";
+export { type RowCount } from "./log/engine-record.ts";

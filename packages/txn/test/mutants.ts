@@ -372,4 +372,20 @@ export const mutants = [
     replace: "",
     tests: { "packages/txn/test/apply/load-writer.slow.test.ts": "a rotation keeps the old key" },
   },
+  {
+    id: "txn.count-misses-next-leaf",
+    breaks: "a key whose previous version begins the next leaf is counted twice",
+    file: "packages/btree/src/tree-writer.ts",
+    find: "slot === entryCount(view) && this.#descent.endsWithinKey",
+    replace: "false",
+    tests: { "packages/txn/test/log/row-counts.test.ts": "an undone batch changes no count" },
+  },
+  {
+    id: "txn.count-survives-unlogged-commit",
+    breaks: "recovery keeps the counts of a checkpoint although a later commit has logged none",
+    file: "packages/txn/src/recovery/recovery.ts",
+    find: "if ((head.flags & MINI_HAS_COUNTS) === 0) this.#counts = undefined;",
+    replace: "",
+    tests: { "packages/txn/test/log/row-counts.test.ts": "in format 24, counts survive a close" },
+  },
 ];

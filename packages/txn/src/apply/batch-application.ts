@@ -14,12 +14,13 @@ import {
   writeOverflow,
 } from "@kvs/btree/internal";
 import { type Wal } from "@kvs/wal";
-import { BatchReader, MUTATION_DELETE } from "../base/batch-format.ts";
+import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../base/batch-format.ts";
 import type { CommitStream } from "./commit-stream.ts";
-import { type ActiveBatch, NO_START, RECORD_COMMIT } from "../log/engine-record.ts";
+import { type ActiveBatch, NO_START } from "../log/engine-record.ts";
 import { type Forest, type TreeHandle } from "../trees/forest.ts";
 import { type MiniTransaction } from "../log/mini-transaction.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
+import { prefixOf } from "../log/row-counts.ts";
 import { SLICE_LOG_BYTES } from "../log/space-reservation.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 
@@ -64,7 +65,6 @@ export class BatchApplication extends ManyFields {
   readonly #deps: ApplicationDependencies;
   readonly #overflow: OverflowWriter;
   readonly #descriptor = new ByteWriter();
-  readonly #record = new ByteWriter();
   readonly #value: { -readonly [Field in keyof RowValue]: RowValue[Field] } = {
     flags: 0,
     bytes: new Uint8Array(0),
@@ -203,10 +203,23 @@ export class BatchApplication extends ManyFields {
     writeUndoKeys(mini.bulkKeys, row, count);
     bulk.write();
     shortcuts["bulk-insert"].noteTaken();
+    if (mini.counts.isOn && batch.tree === MAIN_TREE) this.#countNewRows(count);
     batch.resetTo(row);
     this.#bulkResumesAt = batch.remaining;
     this.#bulkPauseRows = BULK_PAUSE_ROWS;
     return count;
+  }
+
+  /** Notes the batch's next rows, which a bulk insert has written. Their keys were new. */
+  #countNewRows(count: number): void {
+    const { counts } = this.#deps.mini;
+    const row = this.#batch;
+    for (let left = count; left > 0; left--) {
+      row.next();
+      const { bytes, keyFrom, keyTo, valueFrom, valueTo } = row;
+      const prefix = prefixOf(bytes, keyFrom, keyTo);
+      counts.note(this.#timestamp, prefix, keyTo - keyFrom, -1, valueTo - valueFrom);
+    }
   }
 
   #beginRow(batch: BatchReader): void {
@@ -272,16 +285,8 @@ export class BatchApplication extends ManyFields {
 
   /** Commits the batch with the open record of its last rows, or else with a COMMIT record. */
   #commit(): void {
-    if (this.#deps.mini.closeRows(true)) this.#hasCommitted = true;
-    else this.#appendCommit();
-  }
-
-  #appendCommit(): void {
-    const { wal, mini } = this.#deps;
-    this.#record.reset();
-    this.#record.u64(this.#timestamp);
-    this.#record.u64(mini.lastBatchStart);
-    wal.append(RECORD_COMMIT, this.#record.view());
+    const { mini } = this.#deps;
+    if (!mini.closeRows(true)) mini.appendCommit();
     this.#hasCommitted = true;
   }
 

@@ -12,7 +12,8 @@ import { type Environment, TurnBudget, assert } from "@kvs/env/internal";
 import { type FileExtension, PageMiss } from "@kvs/pager/internal";
 import { abandonBatch } from "../recovery/undo.ts";
 import { attemptMini } from "../log/mini-transaction.ts";
-import { checkSizes } from "../base/batch-format.ts";
+import { prefixOf } from "../log/row-counts.ts";
+import { MAIN_TREE, checkSizes } from "../base/batch-format.ts";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
 import { LoadWriter } from "./load-writer.ts";
 import { type SpaceReservation } from "../log/space-reservation.ts";
@@ -87,11 +88,16 @@ export class TreeLoader {
       await this.#makeEmpty(tree);
       const timestamp = time.next();
       mini.beginBatch(timestamp);
+      const isCounted = mini.counts.isOn && tree.state.treeId === MAIN_TREE;
       const count = await loadRows(entries, {
         bulk: new BulkLoad(tree.state, writer, timestamp),
         overflow: new OverflowWriter(writer, packing),
         run: (step) => this.#fill(writer, step),
-        checkEntry: ({ key, value }) => checkSizes(key.length, value.length),
+        checkEntry: ({ key, value }) => {
+          checkSizes(key.length, value.length);
+          if (!isCounted) return;
+          mini.counts.note(timestamp, prefixOf(key, 0, key.length), key.length, -1, value.length);
+        },
         runRoot: async (step) => {
           await this.#adoptExtension(writer);
           await this.#run(() => {

@@ -1,4 +1,4 @@
-import { ByteWriter, utf8Length } from "@kvs/codec/internal";
+import { utf8Length } from "@kvs/codec/internal";
 import { type Clock, assert } from "@kvs/env/internal";
 import { PageEditor, Probe } from "@kvs/btree";
 import { NO_PAGE, type PageId, PageView, type Pager } from "@kvs/pager/internal";
@@ -7,7 +7,6 @@ import { type LiveUndo, abandonBatch } from "../recovery/undo.ts";
 import { type MiniTransaction, attemptMini, repeatUntilDone } from "../log/mini-transaction.ts";
 import { type BatchQueue } from "./batch-queue.ts";
 import { type Checkpointer } from "../recovery/checkpoint.ts";
-import { RECORD_COMMIT } from "../log/engine-record.ts";
 import { CATALOG_TREE, type Forest, MAIN_TREE_NAME, encodeTreeEntry } from "../trees/forest.ts";
 import { MAIN_TREE } from "../base/batch-format.ts";
 import { type LogSync } from "../log/log-sync.ts";
@@ -85,7 +84,7 @@ export class TreeMaker {
   }
 
   async #makeTree(name: string, treeId: number): Promise<{ readonly done: Published }> {
-    const { forest, mini, guard, wal, logSync, time, publisher } = this.#deps;
+    const { forest, mini, guard, logSync, time, publisher } = this.#deps;
     const timestamp = time.next();
     mini.beginBatch(timestamp);
     try {
@@ -97,10 +96,7 @@ export class TreeMaker {
       const row = { flags: 0, bytes: value, from: 0, to: value.length };
       await repeatUntilDone(this.#deps, () => writer.insert(row, -1));
       guard.requireSound();
-      const commit = new ByteWriter();
-      commit.u64(timestamp);
-      commit.u64(mini.lastBatchStart);
-      const lsn = wal.append(RECORD_COMMIT, commit.view());
+      const lsn = mini.appendCommit();
       mini.endBatch();
       forest.addNamed(entry);
       logSync.request();

@@ -7,20 +7,22 @@ import { txnError } from "../base/txn-error.ts";
  * What the engine writes into its log. The log adds length, kind, previous LSN, epoch and checksum
  * to each record.
  *
- *   MINI               flags (1) undo (1) [ timestamp (8) previousStart (8) ] [ row | pages | rows ] op*
- *   COMMIT             timestamp (8) previousStart (8)
- *   BEGIN_CHECKPOINT   count (varint) { timestamp (8) firstStart (8) lastStart (8) }*
+ *   MINI               flags (1) undo (1) [ timestamp (8) previousStart (8) ] [ row | pages | rows ] [ counts ] op*
+ *   COMMIT             timestamp (8) previousStart (8) [ counts ]
+ *   BEGIN_CHECKPOINT   count (varint) { timestamp (8) firstStart (8) lastStart (8) }* [ counts ]
  *   END_CHECKPOINT     beginLsn (8)
  *   COMPENSATION       as MINI; previousStart is where undo goes on
  *   END_OF_UNDO        timestamp (8)
  *   PADDING            bytes that mean nothing, to go on in the next segment
  *   BATCH              timestamp (8) previous (8) batch: see commit-stream.ts
  *
- *   flags: bit 0 belongs to a batch (timestamp and previousStart follow), bit 1 ends and commits it
+ *   flags: bit 0 belongs to a batch (timestamp and previousStart follow), bit 1 ends and commits it,
+ *          bit 2 has counts
  *   undo:  0 none, 1 row, 2 pages, 3 rows
  *   row:   tree (varint) keyLength (varint) key, if undo is 1
  *   pages: count (varint) { first (varint) pages (varint) }*, if undo is 2
  *   rows:  count (varint) row*, if undo is 3
+ *   counts: count (varint) { prefix (varint) rows keyBytes valueBytes (zigzag varints) }*: see row-counts.ts
  *
  * A batch's timestamp is its transaction id and the version of its rows. `previousStart` is where the
  * batch's record before this one begins, so that undo finds its way back; 0 for the first.
@@ -58,6 +60,8 @@ export function recordKindName(kind: number): string {
 
 export const MINI_IN_BATCH = 1;
 export const MINI_COMMITS = 2;
+export const MINI_HAS_COUNTS = 4;
+const MINI_FLAGS_MAX = 7;
 
 export const UNDO_NONE = 0;
 export const UNDO_ROW = 1;
@@ -102,11 +106,12 @@ export function readMiniHead(payload: Uint8Array): MiniHead {
     const isInBatch = (flags & MINI_IN_BATCH) !== 0;
     const timestamp = isInBatch ? reader.u64() : 0;
     const previousStart = isInBatch ? reader.u64() : NO_START;
-    if (undo > UNDO_ROWS || flags > 3)
+    if (undo > UNDO_ROWS || flags > MINI_FLAGS_MAX)
       throw txnError("TXN_DAMAGED_LOG", "the write-ahead log has a record of an unknown type");
     const count = undo === UNDO_ROWS ? reader.varint() : Number(undo === UNDO_ROW);
     const rows = count > 0 ? readRows(reader, count) : NO_ROWS;
     const extents = undo === UNDO_PAGES ? readExtents(reader) : NO_EXTENTS;
+    if ((flags & MINI_HAS_COUNTS) !== 0) addRowCounts(reader, undefined);
     const opsFrom = reader.position;
     return { flags, undo, timestamp, previousStart, rows, extents, opsFrom };
   });
@@ -154,8 +159,14 @@ export function writeBeginCheckpoint(writer: ByteWriter, active: readonly Active
   }
 }
 
+/** The contents of a BEGIN_CHECKPOINT record. */
+interface BeginCheckpoint {
+  readonly active: ActiveBatch[];
+  readonly counts: RowCountTable | undefined;
+}
+
 /** @throws {KvsError} `TXN_DAMAGED_LOG`. */
-export function readBeginCheckpoint(payload: Uint8Array): ActiveBatch[] {
+export function readBeginCheckpoint(payload: Uint8Array): BeginCheckpoint {
   return guarded(() => {
     const reader = new ByteReader(payload);
     const count = reader.varint();
@@ -167,7 +178,65 @@ export function readBeginCheckpoint(payload: Uint8Array): ActiveBatch[] {
         lastStart: reader.u64(),
       });
     }
-    return active;
+    const counts: RowCountTable | undefined = reader.remaining > 0 ? new Map() : undefined;
+    if (counts !== undefined) addRowCounts(reader, counts);
+    return { active, counts };
+  });
+}
+
+/** The live rows under a key prefix, or a change of them. Values count as uncompressed. */
+export interface RowCount {
+  readonly rows: number;
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+}
+
+/** Counts by prefix. */
+export type RowCountTable = Map<number, { -readonly [Field in keyof RowCount]: number }>;
+
+/** Writes one element of `counts`. */
+export function writeRowCount(writer: ByteWriter, prefix: number, count: RowCount): void {
+  writer.varint(prefix);
+  writer.varint(toZigzag(count.rows));
+  writer.varint(toZigzag(count.keyBytes));
+  writer.varint(toZigzag(count.valueBytes));
+}
+
+/** Reads `counts`, and adds them to the table if there is one. */
+function addRowCounts(reader: ByteReader, table: RowCountTable | undefined): void {
+  for (let left = reader.varint(); left > 0; left--) {
+    const prefix = reader.varint();
+    let count = table?.get(prefix);
+    if (count === undefined) {
+      count = { rows: 0, keyBytes: 0, valueBytes: 0 };
+      table?.set(prefix, count);
+    }
+    count.rows += fromZigzag(reader.varint());
+    count.keyBytes += fromZigzag(reader.varint());
+    count.valueBytes += fromZigzag(reader.varint());
+  }
+}
+
+function toZigzag(value: number): number {
+  return value < 0 ? -2 * value - 1 : 2 * value;
+}
+
+function fromZigzag(value: number): number {
+  return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
+}
+
+/**
+ * Adds the counts of a COMMIT record to the table, and returns whether the record has any.
+ *
+ * @throws {KvsError} `TXN_DAMAGED_LOG`.
+ */
+export function addCountsOfCommit(payload: Uint8Array, table: RowCountTable | undefined): boolean {
+  return guarded(() => {
+    const reader = new ByteReader(payload);
+    reader.skip(16);
+    if (reader.remaining === 0) return false;
+    addRowCounts(reader, table);
+    return true;
   });
 }
 
@@ -202,8 +271,11 @@ export class MiniHeadReader {
   opsFrom = 0;
   readonly #reader = new ByteReader(new Uint8Array(0));
 
-  /** @throws {KvsError} `TXN_DAMAGED_LOG`. */
-  read(bytes: Uint8Array, from: number, to: number): void {
+  /**
+   * @param table Gets the record's counts added, if the record has any.
+   * @throws {KvsError} `TXN_DAMAGED_LOG`.
+   */
+  read(bytes: Uint8Array, from: number, to: number, table?: RowCountTable): void {
     const reader = this.#reader;
     try {
       reader.reset(bytes, from, to);
@@ -212,21 +284,26 @@ export class MiniHeadReader {
       const isInBatch = (this.flags & MINI_IN_BATCH) !== 0;
       this.timestamp = isInBatch ? reader.u64() : 0;
       this.previousStart = isInBatch ? reader.u64() : NO_START;
-      if (undo === UNDO_ROW || undo === UNDO_ROWS) {
-        for (let left = undo === UNDO_ROW ? 1 : reader.varint(); left > 0; left--) {
-          reader.varint();
-          reader.skip(reader.varint());
-        }
-      } else if (undo === UNDO_PAGES) {
-        for (let left = reader.varint(); left > 0; left--) {
-          reader.varint();
-          reader.varint();
-        }
-      }
+      skipUndoData(reader, undo);
+      if ((this.flags & MINI_HAS_COUNTS) !== 0) addRowCounts(reader, table);
       this.opsFrom = reader.position;
-      if (undo > UNDO_ROWS || this.flags > 3) throw damagedRecord();
+      if (undo > UNDO_ROWS || this.flags > MINI_FLAGS_MAX) throw damagedRecord();
     } catch (error) {
       throw damagedRecord(error);
+    }
+  }
+}
+
+function skipUndoData(reader: ByteReader, undo: number): void {
+  if (undo === UNDO_ROW || undo === UNDO_ROWS) {
+    for (let left = undo === UNDO_ROW ? 1 : reader.varint(); left > 0; left--) {
+      reader.varint();
+      reader.skip(reader.varint());
+    }
+  } else if (undo === UNDO_PAGES) {
+    for (let left = reader.varint(); left > 0; left--) {
+      reader.varint();
+      reader.varint();
     }
   }
 }

@@ -2,6 +2,7 @@ import {
   OP_BITS,
   PageOps,
   type PlacingWriter,
+  type RowChange,
   type UndoKind,
   writeImage,
   writeOpHeader,
@@ -28,8 +29,10 @@ import { type Wal } from "@kvs/wal";
 import {
   type ActiveBatch,
   MINI_COMMITS,
+  MINI_HAS_COUNTS,
   MINI_IN_BATCH,
   NO_START,
+  RECORD_COMMIT,
   RECORD_COMPENSATION,
   RECORD_MINI,
   UNDO_NONE,
@@ -38,6 +41,8 @@ import {
   UNDO_ROWS,
 } from "./engine-record.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
+import { RowCounts } from "./row-counts.ts";
+import { MAIN_TREE } from "../base/batch-format.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 
 /** The largest extent of new pages in one record: 1 MiB, about a millisecond of work. */
@@ -72,6 +77,8 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   readonly owner: MiniOwner = new MiniOwner();
   /** The keys of a bulk insert for undo, as `rows` in engine-record.ts. Write it before `begin`. */
   readonly bulkKeys: ByteWriter = new ByteWriter();
+  /** Gets every inserted row and every commit. Rows that are written in bulk must be noted there. */
+  readonly counts: RowCounts = new RowCounts();
   /** LSN of the latest checkpoint that has begun. */
   checkpointLsn = 0;
   /** LSN of the latest record that freed pages. Their cached changes never reach the disk. */
@@ -141,6 +148,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     const { owner } = this;
     const isLogged = this.#rows.count === 0 || this.#guard.isPoisoned;
     assert(isLogged, "the rows of a batch are in the log when it ends");
+    this.counts.discard();
     owner.timestamp = 0;
     owner.previousStart = NO_START;
     owner.isWhole = false;
@@ -153,6 +161,17 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     owner.keyTo = 0;
     this.#firstStart = NO_START;
     this.#lastStart = NO_START;
+  }
+
+  /** Commits the current batch with a COMMIT record, and returns that record's LSN. */
+  appendCommit(): number {
+    assert(!this.#guard.isMutating, "a batch commits after its last mini-transaction");
+    const { ops, owner } = this;
+    ops.reset();
+    ops.u64(owner.timestamp);
+    ops.u64(this.#lastStart);
+    this.counts.commit(owner.timestamp, ops);
+    return this.#wal.append(RECORD_COMMIT, ops.view());
   }
 
   /** The log position of the current batch's latest record, or `NO_START` if it has none. */
@@ -225,10 +244,10 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     this.#pager.fetch(bitmapPageOf(extent.first), this.#view);
   }
 
-  begin(undo: UndoKind): void {
+  begin(undo: UndoKind, change?: RowChange): void {
     const joins = undo === "row" && this.owner.joinsRows && this.#picked.length === 0;
     if (this.#rows.count > 0) {
-      if (joins && !this.#rows.isFull) return this.#beginNextRow();
+      if (joins && !this.#rows.isFull) return this.#beginNextRow(change);
       this.closeRows();
     }
     const { failure } = this.#wal;
@@ -238,6 +257,7 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     this.#guard.enter();
     assert(this.#changed.length + this.#images.length === 0, "the one before has ended");
     this.ops.reset();
+    this.#count(change);
     if (joins) this.#rows.add(this.owner);
     else this.#writeHead(undo);
     this.#opStart = this.ops.position;
@@ -245,10 +265,18 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     while (this.#picked.length > 0) this.#picked.pop();
   }
 
-  #beginNextRow(): void {
+  #beginNextRow(change: RowChange | undefined): void {
     this.#pager.requireFrames(0);
+    this.#count(change);
     this.#rows.add(this.owner);
     this.#opStart = this.ops.position;
+  }
+
+  /** Call it after the last possible page miss, so that a row is counted exactly once. */
+  #count(change: RowChange | undefined): void {
+    if (change?.treeId !== MAIN_TREE || !this.counts.isOn) return;
+    const { probe, oldBytes, newBytes } = change;
+    this.counts.note(this.owner.timestamp, probe.headFrom(0), probe.length, oldBytes, newBytes);
   }
 
   apply(frame: Frame): void {
@@ -306,7 +334,10 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     this.#writeImages();
     this.owner.isWhole = isLast || this.owner.isRun;
     this.#isInBatch = true;
-    this.#append(RECORD_MINI, this.#rows.finish(this.owner, this.#lastStart, this.ops));
+    this.#append(
+      RECORD_MINI,
+      this.#rows.finish(this.owner, this.#lastStart, this.ops, this.counts),
+    );
     this.owner.isWhole = this.owner.isRun;
     return true;
   }
@@ -338,14 +369,15 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     const { ops, owner } = this;
     this.#isInBatch = undo !== "none" && owner.timestamp !== 0;
     const isWhole = this.#isInBatch && owner.isWhole;
-    ops.u8((this.#isInBatch ? MINI_IN_BATCH : 0) | (isWhole ? MINI_COMMITS : 0));
+    ops.u8((this.#isInBatch ? MINI_IN_BATCH : 0) | (isWhole ? commitFlags(this.counts) : 0));
     const isUndone = this.#isInBatch && !isWhole && !owner.isCompensation;
     const kind = isUndone ? UNDO_NUMBERS[undo] : UNDO_NONE;
     ops.u8(kind);
     if (!this.#isInBatch) return;
     ops.u64(owner.timestamp);
     ops.u64(owner.isCompensation ? owner.previousStart : this.#lastStart);
-    this.#writeUndo(kind);
+    if (isWhole) this.counts.commit(owner.timestamp, ops);
+    else this.#writeUndo(kind);
   }
 
   #writeUndo(kind: number): void {
@@ -399,6 +431,11 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     }
     this.#freed.length = 0;
   }
+}
+
+/** The flags of a record that commits its batch. */
+function commitFlags(counts: RowCounts): number {
+  return MINI_COMMITS | (counts.isLogged ? MINI_HAS_COUNTS : 0);
 }
 
 function regionOf(id: PageId): number {
@@ -474,14 +511,15 @@ class JoinedRows {
   }
 
   /** Ends the record, and returns its bytes, which are valid until the next call. */
-  finish(owner: MiniOwner, previousStart: number, ops: ByteWriter): ByteWriter {
+  finish(owner: MiniOwner, previousStart: number, ops: ByteWriter, counts: RowCounts): ByteWriter {
     const record = this.#record;
     record.reset();
-    record.u8(MINI_IN_BATCH | (owner.isWhole ? MINI_COMMITS : 0));
+    record.u8(MINI_IN_BATCH | (owner.isWhole ? commitFlags(counts) : 0));
     record.u8(owner.isWhole ? UNDO_NONE : UNDO_ROWS);
     record.u64(this.#timestamp);
     record.u64(previousStart);
-    if (!owner.isWhole) {
+    if (owner.isWhole) counts.commit(this.#timestamp, record);
+    else {
       record.varint(this.count);
       record.bytes(this.#keys.view());
     }

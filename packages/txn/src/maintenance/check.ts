@@ -19,6 +19,7 @@ import { type Forest } from "../trees/forest.ts";
  * - `shared`: a page belongs to two trees or values.
  * - `leaked`: a page is marked as used, but nothing owns it.
  * - `unmarked`: a page is in use but marked as free, so it may be overwritten.
+ * - `miscounted`: a stored count of rows differs from the tree.
  * - `unreadable`: a page of the free-space bitmap cannot be read.
  */
 export interface StoreFinding {

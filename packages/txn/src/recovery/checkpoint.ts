@@ -1,4 +1,4 @@
-import { ByteWriter, FIRST_FORMAT } from "@kvs/codec/internal";
+import { ByteWriter, FIRST_FORMAT, FORMAT_25 } from "@kvs/codec/internal";
 import {
   Backoff,
   type Environment,
@@ -25,6 +25,8 @@ import { withoutEffect } from "../base/txn-error.ts";
 
 /** Log that a checkpoint writes. */
 const LOG_BYTES = 1024;
+/** Longer row counts must not use the reserve of a full log, because deletes need that. */
+const URGENT_COUNTS_BYTES_MAX: number = 8 << 10;
 /** Pages from one sync to the next: 8 MiB. A write of the log may wait for as long as the disk takes for them. */
 const SYNC_PAGES = 2048;
 /** Spare segments of the log: each is an open file, and is searched after a crash. */
@@ -55,8 +57,8 @@ export interface CheckpointerDependencies {
 /**
  * Bounds what recovery has to read. Writers go on meanwhile.
  *
- * 1. BEGIN goes to the log, with the batches that are not decided. From here on, the first change of
- *    each page is logged as an image.
+ * 1. BEGIN goes to the log, with the batches that are not decided, and the row counts. From here on,
+ *    the first change of each page is logged as an image.
  * 2. Every page that was changed before is written and synced, in slices. One that is freed meanwhile
  *    is not written, so the record that frees it is made durable in its place.
  * 3. Both copies of the header say where redo begins: at BEGIN. One may be damaged later.
@@ -86,6 +88,7 @@ export class Checkpointer {
   constructor(deps: CheckpointerDependencies) {
     this.#deps = deps;
     this.#beginLsn = Math.max(deps.header.checkpointLsn, deps.wal.stats().headPosition);
+    deps.mini.counts.mayLog = this.format >= FORMAT_25;
   }
 
   /** Checkpoints completed since the store was opened. */
@@ -185,8 +188,8 @@ export class Checkpointer {
     const { environment, pager, wal, guard, mini, publisher, forest } = this.#deps;
     guard.requireSound();
     const { isLogLong } = this;
-    await ensureLastLog(wal, LOG_BYTES);
-    const { beginLsn, beginStart, keepFrom, regionCount } = this.#begin();
+    const storesCounts = await this.#reserveLog();
+    const { beginLsn, beginStart, keepFrom, regionCount } = this.#begin(storesCounts);
     const { publishedTs } = publisher; // the log that would tell of it goes, and `durableTs` may lag behind it
     const history = this.#deps.history?.toHeader(); // of the same moment, so its base is a commit that survives
     await wal.sync(beginLsn);
@@ -209,6 +212,7 @@ export class Checkpointer {
     await pager.writeHeader(header);
     await pager.writeHeader(header); // both copies, for the log that the one before needs goes now
     this.#deps.header = header;
+    mini.counts.mayLog = this.format >= FORMAT_25;
     if (history !== undefined) this.#deps.history!.noteDurable(history);
     this.#beginLsn = beginLsn;
     this.#neededFrom = keepFrom;
@@ -256,12 +260,38 @@ export class Checkpointer {
     }
   }
 
-  #begin(): { beginLsn: number; beginStart: number; keepFrom: number; regionCount: number } {
+  /**
+   * Reserves the checkpoint's log space, and returns whether the row counts fit too. A full disk
+   * needs the checkpoint more than the counts, which can be rebuilt.
+   */
+  async #reserveLog(): Promise<boolean> {
+    const { wal, mini } = this.#deps;
+    mini.counts.prune();
+    const countsBytes = mini.counts.storedBytesMax;
+    try {
+      await wal.ensureSpace(LOG_BYTES + countsBytes, {
+        urgent: countsBytes <= URGENT_COUNTS_BYTES_MAX,
+      });
+      return true;
+    } catch (error) {
+      if (!isKvsError(error, "WAL_DISK_FULL") || !mini.counts.isKnown) throw error;
+    }
+    await ensureLastLog(wal, LOG_BYTES);
+    return false;
+  }
+
+  #begin(storesCounts: boolean): {
+    beginLsn: number;
+    beginStart: number;
+    keepFrom: number;
+    regionCount: number;
+  } {
     const { wal, mini, pager } = this.#deps;
     const active = mini.active();
     const firstStart = active?.firstStart;
     this.#writer.reset();
     writeBeginCheckpoint(this.#writer, active === undefined ? [] : [active]);
+    if (storesCounts) mini.counts.writeAll(this.#writer);
     const beginLsn = wal.append(RECORD_BEGIN_CHECKPOINT, this.#writer.view());
     const beginStart = wal.lastStart;
     mini.checkpointLsn = beginLsn;

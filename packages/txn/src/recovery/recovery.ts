@@ -4,6 +4,7 @@ import { type RecordSpan, type Wal } from "@kvs/wal";
 import {
   type ActiveBatch,
   MINI_COMMITS,
+  MINI_HAS_COUNTS,
   MINI_IN_BATCH,
   MiniHeadReader,
   RECORD_BATCH,
@@ -14,6 +15,8 @@ import {
   RECORD_END_OF_UNDO,
   RECORD_MINI,
   RECORD_PADDING,
+  type RowCountTable,
+  addCountsOfCommit,
   readBeginCheckpoint,
   readTimestamp,
 } from "../log/engine-record.ts";
@@ -35,6 +38,8 @@ export interface Analysis {
   readonly redone: { readonly applied: number; readonly skipped: number; readonly pages: number };
   /** Bitmap pages that exist. */
   readonly regionCount: number;
+  /** The row counts at `committedTs`, or `undefined` if the log does not tell them. */
+  readonly counts: RowCountTable | undefined;
 }
 
 export interface RecoveryDependencies {
@@ -89,6 +94,8 @@ class Analyzer {
   #committedTs: Timestamp;
   #newestTs: Timestamp;
   #recordCount = 0;
+  /** See rules 4 and 5 of row-counts.ts. */
+  #counts: RowCountTable | undefined;
 
   constructor(header: PageFileHeader) {
     this.#header = header;
@@ -110,18 +117,19 @@ class Analyzer {
     switch (kind) {
       case RECORD_MINI:
       case RECORD_COMPENSATION: {
-        this.#head.read(record.bytes, record.from, record.to);
+        this.#head.read(record.bytes, record.from, record.to, this.#counts);
         this.#noteMini(start);
         return this.#head.opsFrom;
       }
       case RECORD_COMMIT:
         this.#decide(readTimestamp(payloadOf(record)), true);
+        if (!addCountsOfCommit(payloadOf(record), this.#counts)) this.#counts = undefined;
         return record.to;
       case RECORD_END_OF_UNDO:
         this.#decide(readTimestamp(payloadOf(record)), false);
         return record.to;
       case RECORD_BEGIN_CHECKPOINT:
-        if (start === Number(this.#header.redoLsn)) this.#noteActive(payloadOf(record));
+        this.#noteCheckpoint(payloadOf(record), start);
         return record.to;
       case RECORD_BATCH:
         // Its batch may have left nothing else. A later commit with the same timestamp would be taken for it.
@@ -149,6 +157,7 @@ class Analyzer {
       logBytes,
       redone: redo.counts,
       regionCount: Math.max(redo.regionCount, this.#header.regionCount),
+      counts: this.#counts,
     };
   }
 
@@ -156,8 +165,9 @@ class Analyzer {
     const head = this.#head;
     if ((head.flags & MINI_IN_BATCH) === 0) return;
     this.#newestTs = Math.max(this.#newestTs, head.timestamp);
-    if ((head.flags & MINI_COMMITS) !== 0) this.#decide(head.timestamp, true);
-    else this.#noteRecord(head.timestamp, start);
+    if ((head.flags & MINI_COMMITS) === 0) return this.#noteRecord(head.timestamp, start);
+    this.#decide(head.timestamp, true);
+    if ((head.flags & MINI_HAS_COUNTS) === 0) this.#counts = undefined;
   }
 
   #noteRecord(timestamp: Timestamp, lastStart: number): void {
@@ -171,8 +181,11 @@ class Analyzer {
     if (isCommitted) this.#committedTs = Math.max(this.#committedTs, timestamp);
   }
 
-  #noteActive(payload: Uint8Array): void {
-    for (const batch of readBeginCheckpoint(payload)) {
+  #noteCheckpoint(payload: Uint8Array, start: number): void {
+    const { active, counts } = readBeginCheckpoint(payload);
+    this.#counts = counts ?? this.#counts;
+    if (start !== Number(this.#header.redoLsn)) return;
+    for (const batch of active) {
       this.#open.set(batch.timestamp, batch);
       this.#newestTs = Math.max(this.#newestTs, batch.timestamp);
     }

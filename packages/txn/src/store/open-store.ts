@@ -186,6 +186,8 @@ async function openParts(opening: Opening, before: PageFileHeader): Promise<Open
     ? NOTHING
     : await analyzeAndRedo({ environment, wal, pager, header, onProgress });
   await pager.space.load(analysis.regionCount);
+  if (options.countsRows || analysis.counts !== undefined)
+    mini.counts.start(analysis.committedTs, isNew ? new Map() : analysis.counts);
   const forest = new Forest({ pager, mini });
   const undoneRows: UndoneRow[] = [];
   if (!isNew) {
@@ -229,6 +231,7 @@ const NOTHING: Analysis = {
   logBytes: 0,
   redone: { applied: 0, skipped: 0, pages: 0 },
   regionCount: 0,
+  counts: undefined,
 };
 
 /** The forest as undo left it: without trees whose making was taken back. */

@@ -13,6 +13,7 @@ import { CommitStream } from "../apply/commit-stream.ts";
 import { Compactor } from "../maintenance/compactor.ts";
 import { History } from "../trees/history.ts";
 import { HistoryLimit } from "../maintenance/history-limit.ts";
+import { RowCounter } from "../maintenance/row-counter.ts";
 import { Vacuum } from "../maintenance/vacuum.ts";
 import { KeyRotation, PageRewriter } from "../keys/key-ring-rotation.ts";
 import { LogSync } from "../log/log-sync.ts";
@@ -57,6 +58,7 @@ export interface StoreDependencies {
   readonly vacuum: Vacuum;
   readonly compactor: Compactor;
   readonly reclaimer: SpaceReclaimer;
+  readonly rowCounter: RowCounter;
   readonly treeMaker: TreeMaker;
   readonly treeLoader: TreeLoader;
   readonly rewriter: PageRewriter;
@@ -126,6 +128,10 @@ function assembleReading(foundation: Foundation): ReadingDependencies {
     requireOpen,
   });
   forest.watchReaders((from, below) => reads.isSeen(from, below));
+  // Unlike rows, counts are not kept for history.
+  engine.mini.counts.watchReaders(
+    (from, below) => below > publisher.publishedTs || reads.snapshots.hasBetween(from, below),
+  );
   return {
     publisher,
     time,
@@ -217,11 +223,18 @@ function assembleWriting(
 /** What works among the batches. */
 function assembleUpkeep(
   { environment, engine, options, requireOpen }: Foundation,
-  { publisher, time, history, horizon, packing }: ReadingDependencies,
+  { publisher, time, history, reads, horizon, packing }: ReadingDependencies,
   { queue, space, logSync, liveUndo, checkpointer, vacuum }: WritingDependencies,
 ): Pick<
   StoreDependencies,
-  "compactor" | "historyLimit" | "reclaimer" | "treeMaker" | "treeLoader" | "rewriter" | "rotation"
+  | "compactor"
+  | "historyLimit"
+  | "reclaimer"
+  | "rowCounter"
+  | "treeMaker"
+  | "treeLoader"
+  | "rewriter"
+  | "rotation"
 > {
   const { wal, pager, guard, mini, forest, holds, keys: ring } = engine;
   const { clock, hooks } = environment;
@@ -244,6 +257,13 @@ function assembleUpkeep(
       historyLimit,
       checkpointer,
       holds,
+    }),
+    rowCounter: new RowCounter({
+      ...compacting,
+      forest,
+      counts: mini.counts,
+      checkpointer,
+      snapshot: () => reads.snapshots.open(publisher.publishedTs),
     }),
     treeMaker: new TreeMaker({ ...making, logSync, liveUndo }),
     treeLoader: new TreeLoader({ ...making, ...loading, logSync, liveUndo }),
@@ -289,6 +309,7 @@ export async function beginStore(deps: StoreDependencies): Promise<void> {
   for (const { tree, key } of engine.undoneRows) vacuum.noteUndone(tree, key);
   schedule.start();
   deps.reclaimer.start();
+  deps.rowCounter.start();
   if (defersCheckpoint) schedule.noteRecovered();
   rotation?.start();
 }
@@ -307,6 +328,7 @@ export async function endStore(deps: StoreDependencies): Promise<void> {
   liveUndo.stop();
   await vacuum.stop();
   await compactor.stop();
+  await deps.rowCounter.stop();
   await rotation?.idle(); // it ends by itself once the store closes
   await queue.drain();
   try {

@@ -94,6 +94,12 @@ export interface StoreOptions {
    */
   readonly isReplicated?: boolean;
   /**
+   * Internal to KVS.
+   * Keeps the counts that `Store.rowCount` returns. Set it only if the keys of the main tree have
+   * few prefixes. A store whose log has the counts keeps them without this option. Default: false.
+   */
+  readonly countsRows?: boolean;
+  /**
    * Lets a single writer block the event loop during disk writes, which makes its writes about a
    * third faster. It applies only while a single caller awaits one batch after another, and such
    * writes take less than a millisecond. Turn it off to stay responsive when the disk hangs.
@@ -161,6 +167,7 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     startTimestamp: 0,
     readOnly: false,
     isReplicated: false,
+    countsRows: false,
     mayBlock: true,
     onProgress: () => undefined,
     onFailure: () => undefined,

@@ -33,6 +33,7 @@ import { type RotatedKeys } from "../keys/key-ring-rotation.ts";
 import { type KeyInfo } from "../keys/key-ring.ts";
 import { openEngine, requireStore } from "./open-store.ts";
 import { type BatchListener } from "../log/publisher.ts";
+import { type RowCount } from "../log/engine-record.ts";
 import { type RecoveryReport } from "../recovery/recovery.ts";
 import { type ReplicatedWrites } from "./replicated-writes.ts";
 import { type ReadOptions, type ScanOptions, type VersionedValue } from "../trees/store-reads.ts";
@@ -438,6 +439,20 @@ export class Store implements AsyncDisposable {
   }
 
   /**
+   * Internal to KVS.
+   * Returns the exact number and size of the main tree's live rows whose keys begin with a 32-bit
+   * big-endian prefix. It reads no page. See the option `countsRows`.
+   *
+   * @returns `undefined` if the caller has to scan instead: the store has not been counted yet, or
+   *   the snapshot was opened in the past.
+   */
+  rowCount(prefix: number, snapshot?: Snapshot): RowCount | undefined {
+    this.#requireOpen();
+    snapshot?.requireOpen();
+    return this.#deps.engine.mini.counts.at(prefix, snapshot?.timestamp ?? this.publishedTs);
+  }
+
+  /**
    * Returns the key of a random row in a range of the main tree, as the tree is now. The row may
    * not be visible to any snapshot.
    *
@@ -579,14 +594,17 @@ export class Store implements AsyncDisposable {
 
   /**
    * Verifies every page: its checksum, key order, bounds and links, and that it is either free or
-   * used exactly once. It blocks writers, but not readers.
+   * used exactly once. It also verifies the row counts. It blocks writers, but not readers.
    *
    * @returns The problems found, or an empty array.
    */
   async check(): Promise<readonly StoreFinding[]> {
     this.#requireOpen();
-    const { pager, forest } = this.#deps.engine;
-    return this.#deps.queue.exclusive(() => checkStore(pager, forest));
+    const { engine, queue, rowCounter, publisher } = this.#deps;
+    return queue.exclusive(async () => {
+      const findings = await checkStore(engine.pager, engine.forest);
+      return findings.length > 0 ? findings : rowCounter.check(publisher.appliedTs);
+    });
   }
 
   /**

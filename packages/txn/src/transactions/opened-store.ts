@@ -12,7 +12,7 @@ import { Transactions } from "./transactions.ts";
 import { closedError } from "../base/txn-error.ts";
 import { checkOpenOptions, checkTransactions, storeChecks } from "./store-checks.ts";
 
-export type OpenStoreOptions = Omit<StoreOptions, "path" | "isReplicated">;
+export type OpenStoreOptions = Omit<StoreOptions, "path" | "isReplicated" | "countsRows">;
 
 /**
  * A store together with its transaction manager. Its `batch` and `load` respect the locks of

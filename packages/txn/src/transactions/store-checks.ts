@@ -128,6 +128,7 @@ export function storeChecks(
       scanBatches: scan,
       readFirst: { range: anInterval, limit: numberFrom(0), options },
       estimateRows: { range: anInterval, options },
+      rowCount: { prefix: integerFrom(0, UINT32_MAX), snapshot: optional(snapshotOf(store)) },
       snapshotAt: { timestamp: numberFrom(0) },
       onPublished: { listener: requireFunction },
       onBatch: { listener: requireFunction },

@@ -93,17 +93,17 @@ test("the head of a record says whose it is, how it is undone, and where its ops
 
 test("a record of a kind, or with flags, that nobody wrote is refused", () => {
   expect(() => readMiniHead(new Uint8Array([0, 4]))).toThrow(codeIs("TXN_DAMAGED_LOG"));
-  expect(() => readMiniHead(new Uint8Array([4, 0]))).toThrow(codeIs("TXN_DAMAGED_LOG"));
+  expect(() => readMiniHead(new Uint8Array([8, 0]))).toThrow(codeIs("TXN_DAMAGED_LOG"));
 });
 
 test("a checkpoint names the batches under way", () => {
   const writer = new ByteWriter();
   const active = [{ timestamp: TIMESTAMP, firstStart: 64, lastStart: START }];
   writeBeginCheckpoint(writer, active);
-  expect(readBeginCheckpoint(writer.toBytes())).toEqual(active);
+  expect(readBeginCheckpoint(writer.toBytes())).toEqual({ active });
   writer.reset();
   writeBeginCheckpoint(writer, []);
-  expect(readBeginCheckpoint(writer.toBytes())).toEqual([]);
+  expect(readBeginCheckpoint(writer.toBytes())).toEqual({ active: [] });
 });
 
 test("hostile bytes are records or refused by a code", () => {
