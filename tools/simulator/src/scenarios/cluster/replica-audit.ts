@@ -1,4 +1,6 @@
 import { type Clock, sleep } from "@kvs/env";
+import { type Entry, type Store } from "@kvs/txn";
+import { findMiscount } from "../row-counts.ts";
 import { auditIndexes } from "../documents/audit-indexes.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 import { DATABASE } from "./node-process.ts";
@@ -7,6 +9,8 @@ import { untilAnswered } from "./until-answered.ts";
 
 /** After a restart nodes may still tell each other who they are, which is in the replicas, too. */
 const SETTLE_MS = 100;
+/** A count that a disk fault has stopped is retried after a minute, and then after two more. */
+const COUNT_MS_MAX = 300_000;
 
 /**
  * Compares the replicas of a cluster in which no client does anything, key by key with their versions, and
@@ -16,6 +20,8 @@ export async function auditReplicas(fleet: ClusterFleet, clock: Clock): Promise<
   const { notes, knobs } = fleet.deps;
   for (const node of fleet.nodes.values()) {
     for (const { message } of await node.store.check()) notes.broke("stores are sound", message);
+    const miscount = await findMiscountOn(node.store, clock);
+    if (miscount !== undefined) notes.broke("every replica has exact counts", miscount);
     if (knobs.hasIndexes) await auditIndexes(node.store, notes);
   }
   for (;;) {
@@ -28,6 +34,18 @@ export async function auditReplicas(fleet: ClusterFleet, clock: Clock): Promise<
     }
     await sleep(clock, SETTLE_MS); // they changed while they were read
   }
+}
+
+/** Waits for a count in the background, so that a node without counts fails the run. */
+async function findMiscountOn(store: Store, clock: Clock): Promise<string | undefined> {
+  for (let waitedMs = 0; store.rowCount(0) === undefined; waitedMs += SETTLE_MS) {
+    if (waitedMs > COUNT_MS_MAX) return "a store has no counts";
+    await sleep(clock, SETTLE_MS);
+  }
+  using snapshot = store.snapshot();
+  const rows: Entry[] = [];
+  for await (const row of store.scan({ snapshot })) rows.push(row);
+  return findMiscount(store, rows, [], snapshot);
 }
 
 /** How far each node is. */

@@ -1,5 +1,6 @@
 import { KvsError, type Random, createRandom } from "@kvs/env";
 import { type Entry, type ScanOptions, type Snapshot, type Store } from "@kvs/txn";
+import { findMiscount } from "../row-counts.ts";
 import { type ModelKey, toKeyBytes, toModelKey } from "./model-key.ts";
 import { type Allowance, type Row, type StoreModel } from "./store-model.ts";
 
@@ -119,6 +120,7 @@ export async function auditStore(
   const content = await readContent(store);
   const batch = findState(content, model, allowed);
   learnVersions(content, model, batch);
+  auditCounts(store, model, batch);
   for (const [name, tree] of store.trees()) {
     const rows = model.rowsAt(name, batch);
     await auditScans(store, { tree, rows, model, random });
@@ -126,6 +128,20 @@ export async function auditStore(
   }
   await auditStructure(store);
   return batch;
+}
+
+/** Compares the store's row counts, if it knows them, with the model after a batch. */
+export function auditCounts(
+  store: Store,
+  model: StoreModel,
+  batch: number,
+  snapshot?: Snapshot,
+): void {
+  const rows = model
+    .rowsAt("main", batch)
+    .map(({ key, value }) => ({ key: toKeyBytes(key), value }));
+  const difference = findMiscount(store, rows, model.keys("main").map(toKeyBytes), snapshot);
+  if (difference !== undefined) throw new StorageViolation(`after batch ${batch}, ${difference}`);
 }
 
 /**

@@ -7,6 +7,7 @@ const OTHER = "other";
 /** Four frames, a tenth of the pages that the script fills; segments that a few batches fill. */
 const STORE: StoreOptions = {
   path: "store",
+  countsRows: true,
   memoryBytes: 4 * 4096,
   segmentBytes: 8192,
   startPosition: 2 ** 32 - 30_000,

@@ -4,6 +4,7 @@ import { type Entry, Store, type StoreOptions } from "@kvs/txn";
 import {
   type Content,
   StorageViolation,
+  auditCounts,
   auditStore,
   auditStructure,
   findState,
@@ -58,6 +59,7 @@ export function recover(
     if (options.isThorough === true) await auditStore(store, model, { allowed, random });
     const content = await readContent(store);
     const batch = findState(content, model, allowed);
+    auditCounts(store, model, batch);
     giveSpaceBack(storage);
     await probe(store, content);
     await auditStructure(store);

@@ -4,6 +4,7 @@ import { Script, type ScriptStep, deletes, range } from "./script.ts";
 
 const STORE: StoreOptions = {
   path: "store",
+  countsRows: true,
   memoryBytes: 8 * 4096,
   segmentBytes: 4096,
   startPosition: 2 ** 31 - 6000,

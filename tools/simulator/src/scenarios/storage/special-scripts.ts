@@ -9,6 +9,7 @@ import { StoreModel } from "./store-model.ts";
 const SEGMENT_BYTES = 16_384;
 const STORE: StoreOptions = {
   path: "store",
+  countsRows: true,
   memoryBytes: 8 * 4096,
   segmentBytes: SEGMENT_BYTES,
 };

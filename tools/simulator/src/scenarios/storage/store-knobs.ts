@@ -55,6 +55,7 @@ export function drawStoreKnobs(random: Random): StoreKnobs {
   return {
     store: {
       path: "store",
+      countsRows: true,
       ...(isOld ? { newStoreFormat: FIRST_FORMAT } : {}),
       memoryBytes: frames * 4096,
       segmentBytes: pick(random, SEGMENTS),

@@ -4,6 +4,7 @@ import { type Entry, type Snapshot, Store } from "@kvs/txn";
 import {
   type Content,
   StorageViolation,
+  auditCounts,
   compareContent,
   compareRows,
   drawRange,
@@ -266,6 +267,7 @@ export class Workload {
     // Two batches may leave the same values; once their versions are known they are told apart.
     const isKnown = held.batch !== undefined && this.#shows(content, held.batch);
     if (!isKnown) held.batch = findState(content, this.#model, held.allowed);
+    auditCounts(this.#open.store, this.#model, held.batch!, held.snapshot);
   }
 
   #shows(content: Content, batch: number): boolean {
