@@ -33,6 +33,25 @@ test("indexes are created, listed and dropped", async () => {
   expect(await run("index", "delete", "indexed", "old")).toMatchObject({ exitCode: 1 });
 });
 
+test("the lists of collections and indexes show their sizes", async () => {
+  await lines("index", "create", "sized", "text");
+  await lines("insert", "sized", JSON.stringify({ text: "x".repeat(500) }));
+  const aboutText = expect.toSatisfy((bytes: number) => bytes > 500 && bytes < 600) as number;
+
+  expect(await values("collection", "list", "--json")).toContainEqual(
+    expect.objectContaining({
+      name: "sized",
+      sizes: {
+        documentCount: 1,
+        documentBytes: aboutText,
+        indexBytes: { _id_: expect.any(Number) as number, text_1: aboutText },
+      },
+    }),
+  );
+  expect((await values("index", "list", "sized", "--json"))[1]).toMatchObject({ bytes: aboutText });
+  expect((await lines("index", "list", "sized")).join("\n")).toMatch(/text_1.*ready.*5\d\d B/u);
+});
+
 test("--options gives an index the options that have no flag", async () => {
   const create = ["index", "create", "texts", '{"title":"text"}', "--options"];
 

@@ -88,7 +88,7 @@ export class MemoryDatabases implements DatabaseProvider {
 }
 
 async function openEngine(environment: Environment): Promise<Opened> {
-  const store = await Store.open(environment, SMALL_STORE);
+  const store = await Store.open(environment, { ...SMALL_STORE, countsRows: true });
   const parts = await engineDependenciesOf(environment, store, SMALL_STORE.path);
   return { store, engine: await DatabaseEngine.open(environment, parts) };
 }

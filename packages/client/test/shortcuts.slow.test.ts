@@ -60,6 +60,7 @@ function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
     () => things.find({ filter: byN() }, EXACT).toArray(),
     () => things.find({ filter: filter(), sort: { _id: 1 } }, EXACT).toArray(),
     () => things.count(),
+    () => things.countDocuments({}, { hint: "_id_" }),
     () => things.aggregate([{ $group: { _id: "$b", all: { $push: "$a" } } }], EXACT).toArray(),
     () =>
       Promise.all(

@@ -25,6 +25,10 @@ export const SHORTCUTS = {
     does: "reads the first rows of a range without starting a scan",
   },
   "leaf-count": { savedPercent: 91, does: "counts the rows of a B-tree leaf without reading them" },
+  "stored-count": {
+    savedPercent: 99,
+    does: "takes the count of a whole collection from a counter",
+  },
   "unordered-scan": {
     savedPercent: 85,
     does: "scans in _id order if the insertion order cannot affect the result",

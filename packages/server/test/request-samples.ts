@@ -159,9 +159,9 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   },
   collections: {
     "": [{}, [{ name: "d" }]],
-    "with sizes": [{ sizes: "counted" }, []],
+    "with sizes": [{ hasSizes: true }, []],
     "by name": [{ name: collection }, []],
-    "by name, with sizes": [{ name: collection, sizes: "counted" }, []],
+    "by name, with sizes": [{ name: collection, hasSizes: true }, []],
   },
   renameCollection: {
     "": [{ collection, to: "d", dropTarget: false }, true],

@@ -68,6 +68,12 @@ export const BEST_CASES: Readonly<Record<keyof typeof SHORTCUTS, BestCase>> = {
     pairs: 21,
     prepare: onThings(MANY, ["n"], (things) => things.count({ n: { $gte: 0 } })),
   },
+  "stored-count": {
+    does: "a count of all 20,000 documents",
+    calls: 2,
+    pairs: 21,
+    prepare: onThings(MANY, [], (things) => things.count()),
+  },
   "unordered-scan": {
     does: "a $group of 20,000 documents with insertion order",
     calls: 1,

@@ -19,10 +19,8 @@ test("databases and collections are created, counted and dropped", async () => {
 
   await (await server.connect("shop")).collection("orders").insertMany(orders(1234));
   await page.getByRole("link", { name: "shop" }).click();
-  await page.getByTitle("An estimate").first().waitFor();
-  await checkLook(page, "data-collections");
-  await button(page, "Count exactly").click();
   await page.getByRole("row", { name: /orders 1,234/ }).waitFor();
+  await checkLook(page, "data-collections");
   await button(page, "Drop customers").click();
   await dialog.getByRole("textbox").fill("customers");
   await button(dialog, "Drop").click();

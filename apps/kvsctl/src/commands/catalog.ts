@@ -5,10 +5,12 @@ import type {
   ChangeLogStatus,
   ChangeRetention,
   CollectionChanges,
+  CollectionSizes,
   CreateCollectionOptions,
   TimeSeriesOptions,
 } from "@kvs/protocol";
 import { askPerson } from "../ask-person.ts";
+import { listWithSizes } from "../collection-sizes.ts";
 import { CommandFailure, type Invocation, requireName, withDatabase } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
@@ -79,21 +81,30 @@ export function dropDatabase(
 export function listCollections(invocation: Invocation): Promise<void> {
   const { output } = invocation;
   return withSource(invocation, async (database) => {
-    const collections = await database.collections();
+    const showsSizes = output.isJson || output.isTerminal;
+    const collections = await (showsSizes ? listWithSizes(database) : database.collections());
     if (output.isJson || !output.isTerminal) {
       for (const each of collections)
         await (output.isJson ? output.value(each) : output.line(each.name));
       return;
     }
     if (collections.length === 0) return output.say(`${database.name} has no collections`);
-    const rows = collections.map(({ name, options }) => [
+    const rows = collections.map(({ name, options, sizes }) => [
       name,
+      ...sizeCells(sizes),
       Object.entries(options)
         .map(([option, value]) => `${option} ${toJson(value)}`)
         .join(", "),
     ]);
-    await output.table(["name", "options"], rows);
+    await output.table(["name", "documents", "data size", "index size", "options"], rows);
   });
+}
+
+/** The cells are empty if the caller may not see the sizes. */
+function sizeCells(sizes: CollectionSizes | undefined): string[] {
+  if (sizes === undefined) return ["", "", ""];
+  const indexBytes = [...sizes.indexBytes.values()].reduce((sum, bytes) => sum + bytes, 0);
+  return [String(sizes.documentCount), formatSize(sizes.documentBytes), formatSize(indexBytes)];
 }
 
 export function createCollection(

@@ -1,5 +1,7 @@
 import { entriesOf, toJson, toPlain } from "@kvs/codec/internal";
-import type { IndexDescription, IndexFields, IndexOptions } from "@kvs/protocol";
+import { formatSize, isKvsError } from "@kvs/env/internal";
+import type { Database, IndexDescription, IndexFields, IndexOptions } from "@kvs/protocol";
+import { listWithSizes } from "../collection-sizes.ts";
 import {
   CommandFailure,
   type Invocation,
@@ -81,18 +83,37 @@ export function listIndexes(invocation: Invocation, collection: string): Promise
   return withSource(invocation, async (database) => {
     const indexes = await database.collection(collection).indexes();
     if (indexes.length === 1) await noteIfMissing(database, collection);
-    if (!output.isJson)
-      return output.table(["name", "fields", "options", "state"], indexes.map(rowOf));
-    for (const index of indexes) await output.value(index);
+    const sizes = await indexSizesOf(database, collection);
+    if (!output.isJson) {
+      const rows = indexes.map((index) => rowOf(index, sizes?.get(index.name)));
+      return output.table(["name", "fields", "options", "state", "size"], rows);
+    }
+    for (const index of indexes) {
+      const bytes = sizes?.get(index.name);
+      await output.value({ ...index, ...(bytes !== undefined && { bytes }) });
+    }
   });
 }
 
-function rowOf(index: IndexDescription): string[] {
+/** Returns `undefined` if the caller may list the indexes, but not see their sizes. */
+async function indexSizesOf(
+  database: Database,
+  collection: string,
+): Promise<ReadonlyMap<string, number> | undefined> {
+  try {
+    return (await listWithSizes(database, collection))[0]?.sizes?.indexBytes;
+  } catch (error) {
+    if (isKvsError(error, "FORBIDDEN")) return undefined;
+    throw error;
+  }
+}
+
+function rowOf(index: IndexDescription, bytes: number | undefined): string[] {
   const { name, key, state, definition, analyzerVersion: _version, ...options } = index;
   const words = Object.entries(briefly(options, definition)).map(([option, value]) =>
     value === true ? option : `${option} ${toJson(value)}`,
   );
-  return [name, toJson(key), words.join(", "), state];
+  return [name, toJson(key), words.join(", "), state, bytes === undefined ? "" : formatSize(bytes)];
 }
 
 /** The definition of a search or vector index is long, and the table cuts its cells. So what tells most comes first. */

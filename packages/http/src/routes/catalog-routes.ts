@@ -65,7 +65,7 @@ const DESCRIPTION: Schema = {
 const SIZES: Fields = {
   sizes: described(
     choice("counted", "estimated"),
-    "Includes the sizes that the caller may see. Above 1,000 documents, sizes are estimates, usually within 10 %.",
+    "Includes the sizes that the caller may see. Both values give exact sizes.",
   ),
 };
 const INDEX_KEY = described(
@@ -321,14 +321,13 @@ export const CATALOG_ROUTES: readonly Route[] = [
   },
 ];
 
-/** The library has no option for sizes, which have no form on the wire. */
+/** The library has no option for sizes. */
 async function describe(
   call: Call,
   name: string | undefined,
 ): Promise<readonly CollectionDescription[]> {
-  const sizes = call.asked.query["sizes"] as "counted" | "estimated" | undefined;
-  if (sizes === undefined) return call.db.collections(name);
-  return call.execute({ type: "collections", name, sizes }, {});
+  if (call.asked.query["sizes"] === undefined) return call.db.collections(name);
+  return call.execute({ type: "collections", name, hasSizes: true }, {});
 }
 
 export async function removed(removal: Promise<boolean>, what: string): Promise<Reply> {

@@ -24,7 +24,7 @@ import { mongoError, unsupported } from "./errors.ts";
 import { clusteredNameOf, indexesOf, namedIndex } from "./indexes.ts";
 import { Members, batchSizeOf, collectionOf, glanceAt, membersOf } from "./members.ts";
 import { matching } from "./query.ts";
-import { estimateSize } from "./statistics.ts";
+import { databaseBytes } from "./statistics.ts";
 import { createSeriesIndex, seriesChanges, seriesOptions } from "./time-series.ts";
 import { checkView, isSameCollation } from "./views.ts";
 
@@ -300,7 +300,7 @@ export async function listDatabases(command: Command, scope: Scope): Promise<Rep
   const only = soleText(membersOf(command).filled("filter"), "name");
   const all: DocumentObject[] = [];
   for (const name of only === undefined ? names : names.filter((each) => each === only)) {
-    const bytes = isShort ? undefined : await estimateSize(command, name, scope);
+    const bytes = isShort ? undefined : await databaseBytes(command, name, scope);
     const size = bytes === undefined ? {} : { sizeOnDisk: BigInt(bytes) };
     all.push(isShort ? { name } : { name, ...size, empty: false });
   }

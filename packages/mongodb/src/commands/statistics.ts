@@ -1,6 +1,6 @@
 /**
- * Counts and sizes of collections: exact for a small one, else extrapolated from its first documents. `size` is that of the
- * documents as BSON. The other sizes are those of the stored rows, since all collections share the files of one store.
+ * Counts and sizes of collections. `size` is that of the documents as BSON, extrapolated from the first of them. The other
+ * sizes are exact. They are those of the stored rows, since all collections share the files of one store.
  */
 import type { DocumentObject, Turns } from "@kvs/codec";
 import { isKvsError, quote } from "@kvs/env/internal";
@@ -50,10 +50,7 @@ const NO_FIGURES: Figures = {
 
 export async function dbStats(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
   const scaleFactor = scaleOf(membersOf(command));
-  const all = await scope.executor.execute(
-    { type: "collections", sizes: "counted" },
-    scope.context,
-  );
+  const all = await scope.executor.execute({ type: "collections", hasSizes: true }, scope.context);
   const collections: Figures[] = [];
   for (const collection of all) {
     if (!isView(collection)) collections.push(await figuresOf(collection, scope, turns));
@@ -124,8 +121,8 @@ async function storedParts(
   };
 }
 
-/** About how many bytes a database stores, without a scan; `undefined` if the caller may not learn that of each collection. */
-export async function estimateSize(
+/** The bytes that a database stores; `undefined` if the caller may not learn that of each collection. */
+export async function databaseBytes(
   command: Command,
   database: string,
   { context }: Scope,
@@ -134,7 +131,7 @@ export async function estimateSize(
   try {
     const use = await command.open(database);
     release = () => use.release();
-    const all = await use.executor.execute({ type: "collections", sizes: "estimated" }, context);
+    const all = await use.executor.execute({ type: "collections", hasSizes: true }, context);
     if (all.some(({ sizes }) => sizes === undefined)) return undefined;
     return sum(all.map(({ sizes }) => storedBytesOf(sizes!)));
   } catch (error) {
@@ -188,7 +185,7 @@ async function figuresIfAny(
   scope: Scope,
   turns: Turns,
 ): Promise<Figures | undefined> {
-  const request = { type: "collections", name: collectionOf(command), sizes: "counted" } as const;
+  const request = { type: "collections", name: collectionOf(command), hasSizes: true } as const;
   const [found] = await scope.executor.execute(request, scope.context);
   if (found === undefined || !isView(found))
     return found && { ...(await figuresOf(found, scope, turns)), options: found.options };

@@ -5,7 +5,8 @@ import {
   type DocumentValue,
   decodeExact,
   encodeDocument,
-} from "@kvs/codec";
+  toPlain,
+} from "@kvs/codec/internal";
 import { type AnswerFormat, FLAG, TEXT } from "./answer-formats.ts";
 import { Encoded } from "../data/encoded.ts";
 import { KnownOptions, type OptionNames } from "../base/known-options.ts";
@@ -138,7 +139,7 @@ export interface CollectionDescription {
 
 /**
  * The sizes of a collection. They count the bytes of keys and values before compression, and
- * exclude free space in pages. Sizes are estimated if there are many rows.
+ * exclude free space in pages.
  */
 export interface CollectionSizes {
   readonly documentCount: number;
@@ -161,11 +162,8 @@ export type CatalogRequest =
   | {
       readonly type: "collections";
       readonly name?: string | undefined;
-      /**
-       * Asks for `CollectionDescription.sizes`. `counted` reads a collection to count its documents, and `estimated` reads
-       * only a sample of them. Gateways set it; it has no form on the wire.
-       */
-      readonly sizes?: "counted" | "estimated" | undefined;
+      /** Asks for `CollectionDescription.sizes`. A server of release 0.2.0 ignores it. */
+      readonly hasSizes?: boolean | undefined;
     }
   | {
       readonly type: "renameCollection";
@@ -281,13 +279,21 @@ export function decodeOptions<T extends object>({ bytes }: Encoded, known: Known
   return known.read(decodeExact(bytes, OPTIONS_LIMITS) as T);
 }
 
-function listFormat<T>(): AnswerFormat<readonly T[]> {
+function listFormat<T>(restore: (item: T) => T = (item) => item): AnswerFormat<readonly T[]> {
   return {
     type: "value",
     fields: 1,
     write: (frame, list) => frame.document(list as DocumentValue, LIST_LIMITS),
-    read: (reader) => decodeExact(reader.bytes(), LIST_LIMITS) as T[],
+    read: (reader) => (decodeExact(reader.bytes(), LIST_LIMITS) as T[]).map(restore),
   };
+}
+
+/** Restores the numbers and the map of `sizes`, which travel as a document. */
+function withPlainSizes(collection: CollectionDescription): CollectionDescription {
+  if (collection.sizes === undefined) return collection;
+  const sizes = toPlain(collection.sizes as unknown as DocumentValue) as unknown as CollectionSizes;
+  const indexBytes = new Map(Object.entries(sizes.indexBytes));
+  return { ...collection, sizes: { ...sizes, indexBytes } };
 }
 
 /** An audit rule for writes also asks for the administration that removes documents. */
@@ -347,7 +353,7 @@ export const CATALOG_ROWS: RequestRows<{
         operation: "stats",
         or: ["indexes"],
         collections: ({ name }) => [name],
-        when: ({ name, sizes }) => name === undefined || sizes === undefined,
+        when: ({ name, hasSizes }) => name === undefined || hasSizes !== true,
         checkedBy: ["roles"],
       },
       {
@@ -355,14 +361,22 @@ export const CATALOG_ROWS: RequestRows<{
         operation: "count",
         or: ["stats"],
         collections: ({ name }) => [name],
-        when: ({ name, sizes }) => name !== undefined && sizes !== undefined,
+        when: ({ name, hasSizes }) => name !== undefined && hasSizes === true,
         checkedBy: ["roles"],
       },
     ],
-    fields: 1,
-    write: (frame, { name }) => writeTextIfAny(frame, name),
-    read: (reader) => ({ type: "collections", name: reader.textIfAny() }),
-    answer: listFormat(),
+    fields: 2,
+    write(frame, { name, hasSizes }) {
+      writeTextIfAny(frame, name);
+      if (hasSizes === undefined) frame.nil();
+      else frame.bool(hasSizes);
+    },
+    read: (reader) => ({
+      type: "collections",
+      name: reader.textIfAny(),
+      hasSizes: reader.boolIfAny(),
+    }),
+    answer: listFormat(withPlainSizes),
   },
   renameCollection: {
     code: 82,

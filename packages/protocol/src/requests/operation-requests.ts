@@ -49,7 +49,7 @@ export interface IndexUsage {
   readonly indexes: readonly {
     readonly name: string;
     readonly count: number;
-    /** Estimated beyond 1,000 entries. Absent if the caller may not learn the size of the collection. */
+    /** Absent if the caller may not learn the size of the collection. */
     readonly bytes?: number;
     /** Of an index that is being built: the estimated share of the documents that are done, from 0 to 1. */
     readonly progress?: number;

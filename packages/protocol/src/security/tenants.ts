@@ -75,9 +75,7 @@ export interface TenantDescription {
   readonly quotas: TenantQuotas;
   /** When the tenant was created, in milliseconds since 1970. */
   readonly createdAtMs: number;
-  /**
-   * The storage used when last measured. The size of a large collection is estimated by sampling.
-   */
+  /** The storage used when last measured. */
   readonly storageBytes: number;
   /** The tenant's usage since it was created. */
   readonly usage: TenantUsage;

@@ -296,7 +296,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     return this.#spaces.collectionsWithPrefix(prefix);
   }
 
-  /** Bytes of the keys, documents and indexes of a database; an estimate if it is large. @param answerOwner Whose stored answers count too. */
+  /** Bytes of the keys, documents and indexes of a database. @param answerOwner Whose stored answers count too. */
   storageBytes(database: string, answerOwner?: string): Promise<number> {
     const { random } = this.#environment;
     return storageBytesOf(

@@ -230,14 +230,14 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   /** As they are now, also within a transaction. */
   collections(
-    { name, sizes }: RequestOf<"collections">,
+    { name, hasSizes }: RequestOf<"collections">,
     { signal }: RequestContext,
   ): Promise<Answers["collections"]> {
     if (name !== undefined) checkCollectionName(name);
     const { database, rows, spaces } = this.#deps;
     const listed = spaces.describeCollections(database, name);
-    if (sizes === undefined) return listed;
-    const source = { rows, catalogs: spaces.catalogs, isCounted: sizes === "counted", signal };
+    if (hasSizes !== true) return listed;
+    const source = { rows, catalogs: spaces.catalogs, signal };
     return listed.then((collections) => withSizes(source, collections));
   }
 

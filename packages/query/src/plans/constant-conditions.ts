@@ -26,6 +26,11 @@ export function matchesNothing(filter: FilterNode): boolean {
   return filter.type === "and" && filter.filters[0] === NEVER;
 }
 
+/** @param filter What `withoutConstants` gave. */
+export function matchesEverything(filter: FilterNode): boolean {
+  return filter.type === "and" && filter.filters.length === 0;
+}
+
 function folded(node: FilterNode, constants: Constants | undefined): FilterNode {
   if (node.type === "field") {
     const { test } = node;

@@ -18,7 +18,7 @@ import type { Catalog } from "../indexes/catalog.ts";
 import { type Projection, pathsIn } from "../language/projection/parse-projection.ts";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
-import { matchesNothing, withoutConstants } from "./constant-conditions.ts";
+import { matchesEverything, matchesNothing, withoutConstants } from "./constant-conditions.ts";
 import { BY_ID, NO_COLLECTION, summaryOf } from "./describe-plan.ts";
 import { Constants, withComparisons } from "./expression-bounds.ts";
 import { conditionsOf } from "./field-bounds.ts";
@@ -85,6 +85,8 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
   #fields: ReadFields | undefined;
   /** Whether the query asks for insertion order by `$natural`. Paging replaces the query, so the constructor decides. */
   readonly #asksForOrder: boolean;
+  /** The store's count of all documents, if the query needs nothing else. */
+  #storedCount: number | undefined;
   #steps = 0;
   /** The step that ended a run, until it is given out. */
   #held: Step | undefined;
@@ -100,7 +102,7 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
 
   /** As `PlanReader.counted`. */
   get counted(): number {
-    return this.#reader?.counted ?? 0;
+    return this.#storedCount ?? this.#reader?.counted ?? 0;
   }
 
   /** As `PlanReader.heldBytes`. */
@@ -210,6 +212,8 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     if (fixed === undefined) this.#indexes = catalog.maintained;
     source.observer?.begin(this);
     this.isSorted = path.isSorted;
+    if (!explains && fixed === undefined) this.#storedCount = this.#findStoredCount(view, query);
+    if (this.#storedCount !== undefined) return;
     if (!matchesNothing(query.filter)) {
       const { sortSpace, scans } = source;
       const needsSlot = scans !== undefined;
@@ -219,6 +223,17 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     meter.stop();
     this.explained = await path.explain();
     meter.start();
+  }
+
+  /** A hint may name a partial index, and a rule hides documents, so both need the scan. */
+  #findStoredCount({ rows, space }: CollectionView, query: PlannedQuery): number | undefined {
+    const { hint, indexSearch, rule } = this.#query;
+    if (this.#need !== "count" || (hint ?? indexSearch ?? rule) !== undefined) return undefined;
+    const shortcut = rows.shortcuts["stored-count"];
+    if (!matchesEverything(query.filter) || !shortcut.isOn) return undefined;
+    const count = rows.rowCount?.(space);
+    if (count !== undefined) shortcut.noteTaken();
+    return count?.rows;
   }
 
   #filtered(view: CollectionView, catalog: Catalog): CollectionView {

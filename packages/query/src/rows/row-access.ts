@@ -203,6 +203,8 @@ export interface RowView {
     | undefined;
   /** As `Store.estimateRows`: of the newest rows, and no read of a transaction. */
   estimate(range: KeyInterval): number | Promise<number>;
+  /** As `Store.rowCount`. Absent in a transaction and in the past, which have to scan. */
+  readonly rowCount?: ((space: number) => ReturnType<Store["rowCount"]>) | undefined;
   /** As `TransactionAccess.created`. */
   readonly created?: object | undefined;
   /** Absent in a transaction, whose own writes are not in the store. */

@@ -59,6 +59,7 @@ export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot"
       Store,
       | "readFirst"
       | "estimateRows"
+      | "rowCount"
       | "drawKey"
       | "onPublished"
       | "onBatch"
@@ -249,6 +250,7 @@ export class RowStore extends ManyFields implements StoreAccess {
       scan: (range) => this.scan({ ...range, snapshot }),
       readFirst: (range, limit) => this.#rows.readFirst?.(range, limit, options),
       estimate: (range) => this.estimate(range),
+      rowCount: this.#rows.rowCount && ((space) => this.#rows.rowCount!(space, snapshot)),
       drawKey: this.#rows.drawKey && ((range, random) => this.#rows.drawKey!(range, random)),
       hasWrites: false,
       timestamp: snapshot.timestamp,

@@ -350,7 +350,8 @@ async function openStore(
   const onFailure = (error: unknown): void => {
     if (!isRetired && !condition.stall(error)) options.onFailure?.(error);
   };
-  const store = await Store.open(environment, { ...options, path, isReplicated: true, onFailure });
+  const own = { path, isReplicated: true, countsRows: true, onFailure };
+  const store = await Store.open(environment, { ...options, ...own });
   try {
     const timelinesNote = await readTimelinesFile(environment, path);
     return { store, timelinesNote, retire, useCopy: await copy?.load(store) };

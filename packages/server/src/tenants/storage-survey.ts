@@ -1,6 +1,5 @@
 /**
- * Measures, on the leader, how much the tenants store that have written lately. A counter in every commit would be exact, but
- * all writes of a tenant would wait for each other.
+ * Measures, on the leader, how much the tenants store that have written lately, and commits the sizes.
  *
  * 1. A tenant is measured some seconds after a write, and at the next sweep if it may have reached its quota or is at it.
  *    It is measured once more when the answers that its last writes have stored are gone, or an idle tenant would pay for them for ever.

@@ -78,7 +78,7 @@ export class EngineDatabases implements DatabaseProvider {
 
   async #openEngine(): Promise<DatabaseEngine> {
     const environment = { ...this.#environment, disk: await this.storage.takeDisk() };
-    const store = await Store.open(environment, STORE);
+    const store = await Store.open(environment, { ...STORE, countsRows: true });
     const parts = await engineDependenciesOf(environment, store, PATH);
     const engine = await DatabaseEngine.open(environment, { ...parts, log: this.#logOf(store) });
     this.replica = engine.replica;

@@ -15,8 +15,6 @@ import { type Column } from "../../ui/table.tsx";
 import { KindFields, ORDINARY, optionsOfDraft } from "./collection-kind.tsx";
 import type { CollectionSizes } from "@kvs/protocol";
 
-/** The server's estimate reads so many documents of a collection, and is exact for a smaller one. */
-const SAMPLE_DOCUMENTS = 1000;
 const ROWS_STEP = 100;
 
 /** JSON has an object in place of the map. */
@@ -28,25 +26,19 @@ export interface Described {
   readonly name: string;
   readonly options: CollectionOptions;
   readonly sizes?: Sizes;
-  readonly isEstimate: boolean;
 }
 
 /** Lists the collections of a database with their sizes. System collections come last. */
 export async function listCollections(
   api: Api,
   database: string,
-  sizes: "estimated" | "counted",
   signal: AbortSignal,
 ): Promise<Described[]> {
   const list = await api.get<Described[]>(path`/databases/${database}/collections`, {
-    query: { sizes },
+    query: { sizes: "counted" },
     signal,
   });
-  const isEstimate = (each: Described): boolean =>
-    sizes === "estimated" && (each.sizes?.documentCount ?? 0) >= SAMPLE_DOCUMENTS;
-  return list
-    .map((each) => ({ ...each, isEstimate: isEstimate(each) }))
-    .toSorted((one, other) => compareSystemLast(one.name, other.name));
+  return list.toSorted((one, other) => compareSystemLast(one.name, other.name));
 }
 
 /** Each figure is the sum over the collections of a row. It is left out if that of one collection is hidden from the role. */
@@ -64,8 +56,7 @@ export function sizeColumns<Row>(
       const all = collectionsOf(row);
       if (all === undefined || all.some(({ sizes }) => sizes === undefined)) return "";
       const sum = all.flatMap(({ sizes }) => pick(sizes!)).reduce((one, other) => one + other, 0);
-      if (!all.some(({ isEstimate }) => isEstimate)) return format(sum);
-      return <span title="An estimate">≈ {format(Number(sum.toPrecision(2)))}</span>;
+      return format(sum);
     },
   });
   return [

@@ -59,11 +59,7 @@ export function DatabasePage({ database }: DatabaseName): VNode {
 }
 
 function CollectionsTab({ database }: DatabaseName): VNode {
-  const [sizes, setSizes] = useState<"estimated" | "counted">("estimated");
-  const collections = useLoad(
-    (api, signal) => listCollections(api, database, sizes, signal),
-    [database, sizes],
-  );
+  const collections = useLoad((api, signal) => listCollections(api, database, signal), [database]);
   const [isCreating, setCreating] = useState(false);
   const [search, setSearch] = useState("");
   const found = collections.value?.filter(({ name }) =>
@@ -81,9 +77,6 @@ function CollectionsTab({ database }: DatabaseName): VNode {
             onInput={(event) => setSearch(event.currentTarget.value)}
           />
         </div>
-        {collections.value?.some(({ isEstimate }) => isEstimate) === true && (
-          <Button onClick={() => setSizes("counted")}>Count exactly</Button>
-        )}
         <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
           New collection
         </Button>

@@ -115,10 +115,7 @@ async function contentsOf(
   const contents = new Map<string, readonly Described[] | undefined>();
   for (const name of names) {
     signal.throwIfAborted();
-    contents.set(
-      name,
-      await listCollections(api, name, "estimated", signal).catch(() => undefined),
-    );
+    contents.set(name, await listCollections(api, name, signal).catch(() => undefined));
   }
   return contents;
 }

@@ -90,7 +90,7 @@ export function IndexesTab(name: CollectionName): VNode {
             />
             <small>
               Query counts cover all nodes since {formatTime(sinceMs)} or earlier, and exclude
-              look-ups of a single _id. Large sizes are estimates.
+              look-ups of a single _id.
             </small>
           </>
         )}

@@ -270,7 +270,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
     filter?: object,
     options?: Omit<FindQuery, "filter"> & ReadOptions,
   ): Promise<number>;
-  /** Counts all documents. The count is exact, so its cost grows with the collection. */
+  /** Counts all documents. The count is exact, and usually reads none of them. */
   estimatedDocumentCount(options?: ReadOptions): Promise<number>;
   /**
    * Returns the distinct values of a field in the matching documents, in ascending order. Each

@@ -48,7 +48,7 @@ export async function describeIndexUsage(
   const view = await open(store, place);
   if (view === undefined) return { sinceMs: reads.sinceMs, indexes: [] };
   try {
-    const source = { rows: store.rows, catalogs, isCounted: false, signal: undefined };
+    const source = { rows: store.rows, catalogs, signal: undefined };
     const [measured] = await withSizes(source, [
       { name: place.collection, id: view.space, options: {} },
     ]);

@@ -1,16 +1,16 @@
-/** How much one database stores, for quotas and bills. Nothing keeps this figure up, so it costs writes nothing. */
+/** How much one database stores, for quotas and bills. */
 import { compareBytes } from "@kvs/codec";
 import { type Random } from "@kvs/env";
 import { type KeyInterval } from "@kvs/txn";
 import { type CatalogEntry, catalogKey } from "../../indexes/catalog.ts";
+import { measureSpace } from "../../indexes/collection-sizes.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";
 import { marksOf } from "../../rows/answer-owners.ts";
 import { type RowView } from "../../rows/row-access.ts";
 import { type RowStore } from "../../rows/row-store.ts";
-import { rowRange } from "../../rows/rows.ts";
 import { answerSizesIn } from "../../rows/stored-answers.ts";
 
-/** So much of a space is read. The rest is estimated. */
+/** So much of an owner's stored answers is read. The rest is estimated. */
 const EXACT_ROWS = 2000;
 const EXACT_BYTES: number = 4 << 20;
 /** Rows that are drawn from the rest. With long rows there are fewer, but at least `DRAWS_MIN`. */
@@ -26,13 +26,13 @@ interface Source {
   readonly random: Random;
 }
 
-/** Gives what a row counts as, where that is not its own length. */
+/** Returns the size of the answer that a mark stands for. */
 type SizeOf = (key: Uint8Array) => Promise<number>;
 
 /**
  * Bytes of the keys, documents, catalogs and index entries of a database, before compression, with those of the collections that
- * `$out` is filling. It is 0 only if the database has no key and no collection. Cost: a few thousand rows for each collection and
- * index, however large it is.
+ * `$out` is filling. It is 0 only if the database has no key and no collection. Only the size of many stored answers is an
+ * estimate.
  *
  * @param answerOwner Whose stored answers count too.
  */
@@ -56,8 +56,7 @@ export async function storageBytesOf(
       const isNamed = collections.some(({ id }) => id === space);
       if (!isNamed) bytes += await bytesOfCollection(source, view, space, entry);
     }
-    if (answerOwner !== undefined)
-      bytes += await bytesOfRange(source, view, marksOf(answerOwner), answerSizesIn(view));
+    if (answerOwner !== undefined) bytes += await bytesOfAnswers(source, view, answerOwner);
     return Math.round(bytes);
   } finally {
     view.close();
@@ -77,24 +76,22 @@ async function bytesOfCollection(
   return bytes;
 }
 
-function bytesOfSpace(source: Source, view: RowView, space: number): Promise<number> {
-  return bytesOfRange(source, view, rowRange(space, undefined, undefined), undefined);
+async function bytesOfSpace({ rows }: Source, view: RowView, space: number): Promise<number> {
+  const { keyBytes, valueBytes } = await measureSpace({ rows, signal: undefined }, view, space);
+  return keyBytes + valueBytes;
 }
 
-async function bytesOfRange(
-  source: Source,
-  view: RowView,
-  range: KeyInterval,
-  sizeOf: SizeOf | undefined,
-): Promise<number> {
+/** The answers of all owners share their spaces, so the store has no count for one owner. */
+async function bytesOfAnswers(source: Source, view: RowView, owner: string): Promise<number> {
+  const range = marksOf(owner);
+  const sizeOf = answerSizesIn(view);
   let [count, bytes] = [0, 0];
   let rest: KeyInterval | undefined;
   for await (const batch of view.scan(range)) {
     for (let at = 0; at < batch.count && rest === undefined; at++) {
       const isFull = view.drawKey !== undefined && (++count > EXACT_ROWS || bytes > EXACT_BYTES);
       if (isFull) rest = { gte: batch.key(at).slice(), lt: range.lt };
-      else if (sizeOf !== undefined) bytes += await sizeOf(batch.key(at).slice());
-      else bytes += batch.key(at).length + batch.value(at).length;
+      else bytes += await sizeOf(batch.key(at).slice());
     }
     if (rest !== undefined) break;
     await source.rows.budget.wait();
@@ -110,7 +107,7 @@ async function estimateBytes(
   { rows, random }: Source,
   view: RowView,
   range: KeyInterval,
-  sizeOf: SizeOf | undefined,
+  sizeOf: SizeOf,
 ): Promise<number> {
   let [draws, drawnBytes, weighed] = [0, 0, 0];
   for (; draws < (drawnBytes < DRAWN_BYTES_MAX ? DRAWS_MAX : DRAWS_MIN); draws++) {
@@ -118,9 +115,8 @@ async function estimateBytes(
     const { key, odds } = await view.drawKey!(range, random);
     if (key === undefined || compareBytes(key, range.gte) < 0 || compareBytes(key, range.lt) >= 0)
       continue;
-    const row = await view.read(key);
-    if (row === undefined) continue;
-    const bytes = sizeOf === undefined ? key.length + row.value.length : await sizeOf(key);
+    if ((await view.read(key)) === undefined) continue;
+    const bytes = await sizeOf(key);
     drawnBytes += bytes;
     weighed += bytes * odds;
   }

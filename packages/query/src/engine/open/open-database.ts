@@ -37,7 +37,7 @@ const PREPARED_TREE = "prepared-transactions";
 /** Options for opening a database in this process. */
 export interface OpenOptions
   extends
-    Omit<StoreOptions, "path" | "commitStream" | "historyMs" | "temporaryPath">,
+    Omit<StoreOptions, "path" | "commitStream" | "historyMs" | "temporaryPath" | "countsRows">,
     OpenBackupOptions {
   /** The name of the database within the folder. Default: `default`. */
   readonly database?: string;
@@ -261,7 +261,7 @@ export async function openEngine(
     throw badArgument("path", `${quote(path)} belongs to a server; ${advice}`);
   }
   const streaming = plan && { commitStream: { holdBytes: plan.holdBytes } };
-  const store = await Store.open(environment, { ...options, ...streaming });
+  const store = await Store.open(environment, { ...options, ...streaming, countsRows: true });
   let backup: RunningBackup | undefined;
   const startBackup = plan && (async (): Promise<void> => void (backup = await plan.start(store)));
   const verifier = new FolderVerifier(environment, { store, path, backup: () => backup });

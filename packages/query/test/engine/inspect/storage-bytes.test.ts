@@ -37,7 +37,7 @@ test("keys, collections and indexes count for their own database, until they are
     expect([sizes[0], sizes[5]]).toEqual([0, 0]);
   }));
 
-test("long rows behind many short ones are estimated within a tenth", () =>
+test("long rows behind many short ones are measured", () =>
   withEngine(async (engine) => {
     const puts = Array.from({ length: 6000 }, (_, key) => {
       return { type: "put", key, value: key < 3000 ? 0 : "x".repeat(500) } as const;
