@@ -25,5 +25,6 @@ test(
     const counts = await runUntil(verifyScenario, [...states, ...verifyScenario.faultKinds]);
 
     expect(counts.get("verify.repaired")).toBe(counts.get("store.wrong-row"));
+    expect(counts.get("verify.wrong-index-found")).toBe(counts.get("store.wrong-entry"));
   },
 );

@@ -2,6 +2,7 @@ import { checkDocumentSoon, compareBytes } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Environment,
+  type KvsError,
   type Shortcut,
   TurnBudget,
   isKvsError,
@@ -25,7 +26,7 @@ import { showValue } from "../../language/show-value.ts";
 import { Catalog } from "../../indexes/catalog.ts";
 import { flagKeys } from "../../indexes/index-changes.ts";
 import type { Index } from "../../indexes/index-kind.ts";
-import { IndexKeys, PAUSE } from "../../indexes/index-keys.ts";
+import { type FoundFlags, IndexKeys, PAUSE } from "../../indexes/index-keys.ts";
 import { FIRST_ENTRY } from "../../indexes/index-rows.ts";
 import { indexedMembers, namesOf } from "../../indexes/indexed-members.ts";
 import { checkOrder } from "../../indexes/natural/check-order.ts";
@@ -34,12 +35,13 @@ import { PackedSnapshot } from "../../indexes/packed/packed-snapshot.ts";
 import type { PackedIndex } from "../../indexes/packed/packed-view.ts";
 import type { SpaceList } from "../../indexes/space-list.ts";
 import { ownerOfSpace } from "./describe-position.ts";
+import { EntryDigest } from "./entry-digest.ts";
 import { openIfExists } from "./open-existing.ts";
 
 /**
  * Compares each index that is ready with the documents of its collection, as of one moment. Writes may go on.
  *
- * Cost: a scan of the collection for each of its indexes, and a look-up for each entry.
+ * Cost: a scan of the collection and of each index. Only a wrong index costs a look-up for each entry.
  *
  * @returns A sentence for each index that disagrees with its documents.
  * @throws {KvsError} errors of reading.
@@ -134,13 +136,16 @@ export function indexAdvice({ database = "?", collection = "?", index }: IndexFi
 
 /** The message of a decoder may quote a value, so a finding has only its code. */
 function undecodable(error: unknown): IndexFinding[] {
-  if (!isKvsError(error) || isStoreDamage(error) || !/^CODEC_|_DAMAGED/.test(error.code))
-    throw error;
+  if (!isUndecodable(error)) throw error;
   return [
     {
       problem: `a row of the collection or of one of its indexes cannot be decoded (${error.code})`,
     },
   ];
+}
+
+function isUndecodable(error: unknown): error is KvsError {
+  return isKvsError(error) && !isStoreDamage(error) && /^CODEC_|_DAMAGED/.test(error.code);
 }
 
 /** What is wrong with the collection that has this row among the catalogs. */
@@ -167,8 +172,15 @@ async function checkCatalog(
   documentCount: number,
 ): Promise<Answers["validate"]["indexes"]> {
   const indexes: Answers["validate"]["indexes"][number][] = [];
-  for (const index of ready)
-    indexes.push({ name: index.name, ...(await checkIndex(checked, space, index)) });
+  const unpacked = ready.filter(({ packed }) => packed === undefined);
+  const implied = await impliedEntries(checked, space, unpacked).catch((error: unknown) => {
+    if (!isUndecodable(error) && !isKvsError(error, "INDEX_BAD_DOCUMENT")) throw error;
+    return undefined; // `firstProblem` meets the same error, unless it finds something before
+  });
+  for (const index of ready) {
+    const result = await checkIndex(checked, space, index, implied?.get(index));
+    indexes.push({ name: index.name, ...result });
+  }
   const problem = order && (await checkOrder(checked.rows, space, order, { wait: checked.pause }));
   if (problem !== undefined) indexes.push({ name: "$natural", entryCount: documentCount, problem });
   return indexes;
@@ -262,20 +274,68 @@ async function checkIndex(
   checked: CheckedRows,
   space: number,
   index: Index,
+  implied: ImpliedEntries | undefined,
 ): Promise<{ readonly entryCount: number; readonly problem: string | undefined }> {
   if (index.packed !== undefined) {
     const turns = { wait: checked.pause, shortDocument: checked.shortDocument };
     return new PackedSnapshot(checked.rows, space, index as PackedIndex, turns).check();
   }
-  let entryCount = 0;
-  for await (const { count } of checked.rows.scan(rowRange(index.space, FIRST_ENTRY, undefined))) {
-    entryCount += count;
+  const stored = new EntryDigest();
+  const row = new RowBytes();
+  const entries = rowRange(index.space, FIRST_ENTRY, undefined);
+  for await (const batch of checked.rows.scan(entries)) {
+    for (let at = 0; at < batch.count; at++) stored.add(batch.point(at, row));
     await checked.pause();
   }
-  return { entryCount, problem: await firstProblem(checked, space, index, entryCount) };
+  const entryCount = stored.count;
+  const problem =
+    implied?.digest.equals(stored) === true
+      ? await flagProblem(checked.rows, index, implied.flags)
+      : await firstProblem(checked, space, index, entryCount);
+  return { entryCount, problem };
 }
 
-/** An entry names its document, so no two documents count the same one: equal counts leave no room for others. */
+/** What the documents require of an index. */
+interface ImpliedEntries {
+  readonly digest: EntryDigest;
+  readonly flags: FoundFlags;
+}
+
+/** Reads a collection once for all these indexes. It decodes, so it also checks the writers' fast path. */
+async function impliedEntries(
+  { rows, pause }: CheckedRows,
+  space: number,
+  indexes: readonly Index[],
+): Promise<Map<Index, ImpliedEntries>> {
+  const implied = new Map<Index, ImpliedEntries>();
+  if (indexes.length === 0) return implied;
+  for (const index of indexes)
+    implied.set(index, { digest: new EntryDigest(), flags: { arrays: 0, isCut: false } });
+  const keys = new IndexKeys();
+  const names = namesOf(indexes);
+  for await (const batch of rows.scan(rowRange(space, undefined, undefined))) {
+    for (let at = 0; at < batch.count; at++) {
+      const row = batch.key(at);
+      const idKey = keyOfRow(row);
+      const members = indexedMembers(storedDocument(row, batch.value(at)), names);
+      for (const [index, { digest, flags }] of implied) {
+        digest.beginDocument();
+        for (const entry of keys.entries(index, members, idKey, flags)) {
+          if (entry !== PAUSE) digest.addOnce(entry);
+          const pausing = pause();
+          if (pausing !== undefined) await pausing;
+        }
+      }
+    }
+    await pause();
+  }
+  return implied;
+}
+
+/**
+ * Looks up each entry of each document. An entry names its document, so no two documents count the
+ * same one: equal counts leave no room for others.
+ */
 async function firstProblem(
   { rows, pause }: CheckedRows,
   space: number,
@@ -306,6 +366,14 @@ async function firstProblem(
     await pause();
   }
   if (surplus > 0) return `has ${surplus} entries that do not belong to any document`;
+  return flagProblem(rows, index, flags);
+}
+
+async function flagProblem(
+  rows: CheckedRows["rows"],
+  index: Index,
+  flags: FoundFlags,
+): Promise<string | undefined> {
   for (const key of flagKeys(index, flags)) {
     if ((await rows.read(key)) === undefined) return "is missing an internal flag";
   }

@@ -7,8 +7,9 @@ import {
   protocolError,
 } from "@kvs/protocol/internal";
 import { type Mutation, type Store, encodeBatch } from "@kvs/txn/internal";
-import { expect, test } from "vitest";
-import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
+import { expect, test, vi } from "vitest";
+import { FIRST_SPACE, rowRange, keyOfRow, spaceOfRow } from "../../../src/rows/rows.ts";
+import { FIRST_ENTRY } from "../../../src/indexes/index-rows.ts";
 import {
   checkIndexes,
   checkSomeIndexes,
@@ -45,6 +46,40 @@ test.each(DAMAGE)("an index is reported that %s", (problem, damage) =>
     expect(await checkIndexes(store)).toEqual([`the index "n_1" ${problem}`]);
   }),
 );
+
+test("an index is reported whose entries have swapped their documents", () =>
+  withThings(newStorage(), async ({ things, store }) => {
+    await things.createIndex("n", { unique: true });
+    await things.insertMany(["a", "b"].map((_id) => ({ _id, n: _id })));
+    const { space } = (await catalogOf(store)).indexes[0]!;
+    const rows = await collect(store.scan(rowRange(space, FIRST_ENTRY, undefined)));
+
+    await store.batch(
+      rows.map(({ key }, at) => ({ type: "put", key, value: rows[1 - at]!.value })),
+    );
+
+    expect(await checkIndexes(store)).toEqual([
+      'the index "n_1" is missing an entry for the document "a"',
+    ]);
+  }));
+
+test("a check of sound indexes scans the collection once, and looks up only flags", () =>
+  withThings(newStorage(), async ({ things, store }) => {
+    await things.createIndex("n", { unique: true });
+    await things.createIndex("tags");
+    await things.createIndex({ text: "text" }, { partialFilter: { n: { $gt: 10 } } });
+    await things.insertMany(
+      Array.from({ length: 50 }, (_, n) => ({ n, tags: [n, 1, n], text: "one word" })),
+    );
+    const reading = vi.spyOn(store, "read");
+    const scanning = vi.spyOn(store, "scanBatches");
+
+    expect(await checkIndexes(store)).toEqual([]);
+
+    const scanned = scanning.mock.calls.map(([range]) => spaceOfRow(range!.gte!));
+    expect(scanned.filter((space) => space === FIRST_SPACE)).toHaveLength(1);
+    expect(reading.mock.calls.filter(([key]) => keyOfRow(key)[0] !== 0)).toEqual([]);
+  }));
 
 async function validate(database: HostedDatabase, context = {}): Promise<unknown> {
   return hostedExecutor(database).execute({ type: "validate", collection: "things" }, context);

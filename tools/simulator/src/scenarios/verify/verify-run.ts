@@ -5,7 +5,8 @@
  *   disturb  in a drawn order, each when a step of rows or indexes is ordered: index builds and drops, a compaction,
  *            an outage that may need a snapshot, and a rolling upgrade that raises the format
  *   agree    all copies agree, and no run has raised an alarm
- *   spoil    at every fifth seed one copy gets a wrong row, which must raise every alarm, be named and be repaired
+ *   spoil    at every fifth seed one copy gets a wrong row, which must raise every alarm, be named and be repaired;
+ *            at the seed after it, all copies get a wrong index entry, which must be found
  *
  * A probe `verify.EVENT.TASK` counts the events that came while a step with that task was open.
  */
@@ -36,7 +37,13 @@ import { FOLLOWER, startFollower } from "./follower.ts";
 
 const OUTAGE_FAULT = "process.outage";
 const ROW_FAULT = "store.wrong-row";
-export const VERIFY_FAULTS: readonly string[] = [OUTAGE_FAULT, ROLLING_FAULT, ROW_FAULT];
+const ENTRY_FAULT = "store.wrong-entry";
+export const VERIFY_FAULTS: readonly string[] = [
+  OUTAGE_FAULT,
+  ROLLING_FAULT,
+  ROW_FAULT,
+  ENTRY_FAULT,
+];
 
 const FURTHER_COPIES = ["none", "learner", "read-replica", "standby"] as const;
 const SEEDS_PER_WRONG_ROW = 5;
@@ -107,6 +114,8 @@ export class VerifyRun {
     await cluster.verify(this.#followers);
     if (cluster.simulation.seed % SEEDS_PER_WRONG_ROW === 0)
       await cluster.untilDone("a repair ends", this.#spoilAndRepair());
+    if (cluster.simulation.seed % SEEDS_PER_WRONG_ROW === 1)
+      await cluster.untilDone("a verification ends", this.#spoilIndex());
     this.#isBusy = false;
     await writing;
   }
@@ -248,6 +257,28 @@ export class VerifyRun {
     const repaired = await database.cluster().repair(name);
     if (repaired.verdict === "ok") this.#probe("repaired");
     else cluster.notes.broke("a wrong copy is repaired", describeReport(repaired));
+  }
+
+  /** Each copy alters the key of one entry alike, so the copies agree and the counts are right. */
+  async #spoilIndex(): Promise<void> {
+    const cluster = this.#cluster;
+    const labels = this.#database.collection("labels");
+    await labels.createIndex({ label: -1 });
+    this.#alarms = new Set();
+    cluster.simulation.countFault(ENTRY_FAULT);
+    // A descending field has inverted bytes, so this text is only in the entry.
+    const inverted = RIGHT.replaceAll(/./gu, (char) =>
+      String.fromCharCode(255 - char.charCodeAt(0)),
+    );
+    for (const name of [...cluster.names, ...this.#followers])
+      misapply(this.#storeAt(name), inverted);
+    await labels.insertMany([{ label: "another value" }, { _id: "spoiled", label: RIGHT }]);
+    let found = await this.#database.verify();
+    if (found.isScheduled && found.verdict === "ok") found = await this.#database.verify();
+    const problems = found.indexFindings.map(({ problem }) => problem).join();
+    if (problems === 'the index "label_-1" is missing an entry for the document "spoiled"')
+      this.#probe("wrong-index-found");
+    else cluster.notes.broke("a wrong index is named", describeReport(found));
   }
 
   #untilStep(): Promise<void> {
