@@ -57,13 +57,14 @@ test("the build of an index may outlast a timeout that is shorter than the serve
   withReplicas({}, async (world) => {
     await world.leader();
     const [patient, hasty] = [await world.connect(), await world.connect({ timeoutMs: 400 })];
-    const id = await patient.collection("things").insert({ n: 1 });
-    // The build of a unique index waits for locked documents.
+    await patient.collection("things").insertMany(["a", "b"].map((_id) => ({ _id, n: 1 })));
+    // The build of a unique index waits for the lock of a duplicate.
     const holder = await patient.begin();
-    await holder.collection("things").update(id, { n: 2 });
+    await holder.collection("things").update("b", { n: 2 });
 
     const building = hasty.collection("things").createIndex({ n: 1 }, { unique: true });
     const early = await Promise.race([building, world.sleep(3 * SECOND_MS)]);
+    await patient.collection("things").delete("a");
     await holder.rollback();
 
     expect([early, await building]).toEqual([undefined, "n_1"]);

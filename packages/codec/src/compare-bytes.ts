@@ -16,6 +16,24 @@ export function compareBytes(left: Uint8Array, right: Uint8Array): number {
   return left.length - right.length;
 }
 
+/** Like `compareBytes`, for the ranges [from, to) of two arrays. It makes no views. */
+// oxlint-disable-next-line eslint/max-params -- two ranges have six
+export function compareRanges(
+  left: Uint8Array,
+  leftFrom: number,
+  leftTo: number,
+  right: Uint8Array,
+  rightFrom: number,
+  rightTo: number,
+): number {
+  const common = Math.min(leftTo - leftFrom, rightTo - rightFrom);
+  for (let at = 0; at < common; at++) {
+    const difference = left[leftFrom + at]! - right[rightFrom + at]!;
+    if (difference !== 0) return difference;
+  }
+  return leftTo - leftFrom - (rightTo - rightFrom);
+}
+
 /** Whether `bytes` has all of `part` at the offset `from`. With 0, whether `part` is a prefix. */
 export function hasBytesAt(bytes: Uint8Array, from: number, part: Uint8Array): boolean {
   if (from + part.length > bytes.length) return false;

@@ -11,7 +11,7 @@ export { SHORT_LIVED_SLAB_BYTES } from "./byte-slabs.ts";
 export { chunksOf } from "./chunked-array.ts";
 export { adviceAgainst } from "./class-instance.ts";
 export { codeUnitAt } from "./code-unit.ts";
-export { hasBytesAt, isAllZero, isSameRange } from "./compare-bytes.ts";
+export { compareRanges, hasBytesAt, isAllZero, isSameRange } from "./compare-bytes.ts";
 export { compareStrings } from "./compare-strings.ts";
 export { concatBytes } from "./concat-bytes.ts";
 export { copyBytes, copyWords, wordsOf } from "./copy-bytes.ts";

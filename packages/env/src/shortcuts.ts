@@ -64,7 +64,7 @@ export const SHORTCUTS = {
   },
   "entry-run": {
     savedPercent: 46,
-    does: "builds an index from sorted runs of entries, without locks",
+    does: "builds an index from sorted runs, without locking documents",
   },
   "short-document": {
     savedPercent: 41,

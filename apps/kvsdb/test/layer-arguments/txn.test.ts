@@ -208,7 +208,7 @@ test("a store's transactions refuse wrong arguments and wrong results of evaluat
       "withLockKeys",
       "endCall",
       "prioritize",
-      "watching",
+      "watch",
       "writeUnlocked",
       "observeWrites",
       "observeSpaces",

@@ -35,6 +35,9 @@ function isWaiting({ waitsFor }: OperationDescription): boolean {
   return waitsFor !== undefined;
 }
 
+/** A unique build locks the second document before it reports the duplicate. */
+const TWINS: Item[] = items(2).map((item) => ({ ...item, n: 0 }));
+
 function items(count: number): Item[] {
   return Array.from({ length: count }, (_, n) => ({ _id: String(n).padStart(5, "0"), n }));
 }
@@ -135,7 +138,7 @@ test("an idle cursor that is killed gives its snapshot back, and does not pass f
 test("an index build keeps its id while it is awaited, and a kill drops the index", () =>
   withAccess({}, async (world) => {
     const c = world.root.collection<Item>("c");
-    await c.insertMany(items(3));
+    await c.insertMany(TWINS);
     const holder = await world.root.begin();
     await holder.collection<Item>("c").delete("00001");
     const failure = failureOf(c.createIndex({ n: 1 }, { unique: true }));
@@ -156,7 +159,7 @@ test("an account that waits for another's index build kills only its own wait", 
     ]);
     const bob = await world.user("bob", "indexer");
     const c = world.root.collection<Item>("c");
-    await c.insertMany(items(3));
+    await c.insertMany(TWINS);
     const holder = await world.root.begin();
     await holder.collection<Item>("c").delete("00001");
     const built = c.createIndex({ n: 1 }, { unique: true });
@@ -169,6 +172,7 @@ test("an account that waits for another's index build kills only its own wait", 
     await bob.operations().kill(operations[0]!.id);
 
     expect(await failure).toMatchObject({ ...KILLED, outcome: "applied" });
+    await c.delete("00000");
     await holder.rollback();
     expect(await built).toBe("n_1");
   }));

@@ -1,12 +1,6 @@
-import {
-  ByteWriter,
-  type MemberNames,
-  type Turns,
-  compareBytes,
-  copyBytes,
-} from "@kvs/codec/internal";
-import { ManyFields, type Reservation, assert, isKvsError } from "@kvs/env/internal";
-import { KeySorter, type RowBytes, encodePuts } from "@kvs/txn/internal";
+import { ByteWriter, type MemberNames, type Turns, copyBytes } from "@kvs/codec/internal";
+import { type Reservation, assert, isKvsError } from "@kvs/env/internal";
+import { KeySorter, type RowBytes } from "@kvs/txn/internal";
 import { chargeQuery } from "../language/sort/external-sorter.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, storedDocument } from "../rows/rows.ts";
@@ -24,76 +18,72 @@ const BYTES_MAX: number = 32 << 20;
 const USED_SHARE_MAX = 1 / 2;
 /** Memory is taken in steps. The first is taken when there is no room, too. */
 const STEP_BYTES: number = 1 << 20;
-/** What the lists and the sort take for an entry or a document. */
+/** What the lists and the sort take for an entry. */
 const NUMBERS_BYTES = 16;
 /** Entries between two looks at the clock: while they are computed, and while they are sorted. */
 const SLICE_ENTRIES = 256;
 const SORT_SLICE_ENTRIES = 8192;
-/** The keys and values of one batch, at most. */
-const BATCH_BYTES: number = 1 << 20;
 
-/** What is known of a document of a run. */
-const CURRENT = 0;
-const CHANGED = 1;
-const LEFT_OUT = 2;
+/** Index entries in key order. Equal keys may repeat. */
+export interface SortedEntries {
+  readonly bytes: Uint8Array;
+  /** Three offsets into `bytes` for each entry, as `encodePuts` takes them. */
+  readonly bounds: readonly number[];
+}
+
+/** A piece of `SortedEntries` ends when it reaches either limit. */
+export interface PieceSize {
+  readonly entries: number;
+  readonly bytes: number;
+}
 
 /**
- * The entries of many consecutive documents in an index that is not unique, for a build. They are gathered, sorted, and
- * then taken as batches, whose rows fill leaf after leaf. All lie in one array, without an object for each:
+ * The index entries of many consecutive documents, for a build. They are gathered and sorted in one
+ * array, without an object for each:
  *
- *   │ row key of document 0 │ key, value │ key, value │ row key of document 1 │ key, value │ …
+ *   │ key, value │ key, value │ key, value │ …
  *
- * Call `add` for each document in the order of their keys, then `sortEntries`, then `writeBatch` until `isWritten`, and `release`
- * in any case. The batches lack entries of the documents that `leftOut` lists.
+ * Call `add` for each document, then `sortEntries` and `pieces`, and `release` in any case.
  */
-export class EntryRun extends ManyFields {
+export class EntryRun {
+  /**
+   * The row key of a document that does not fit the index or the memory. That document ends the
+   * run, which may have some of its entries.
+   */
+  unfit: Uint8Array | undefined;
   readonly #rows: RowAccess;
   readonly #index: Index;
   readonly #names: MemberNames | "all";
   readonly #keys = new IndexKeys();
   readonly #flags: FoundFlags = { arrays: 0, isCut: false };
   readonly #bytes = new ByteWriter({ initialBytes: 4096 });
-  /** Of each document: where its row key starts and ends. */
-  readonly #rowStarts = new NumberList();
-  readonly #rowEnds = new NumberList();
-  /** Of each entry: where its key starts, where its value starts and ends, and the number of its document. */
+  /** An entry ends where the next key starts, so this list has one offset more than entries. */
   readonly #keyStarts = new NumberList();
   readonly #valueStarts = new NumberList();
-  readonly #valueEnds = new NumberList();
-  readonly #documents = new NumberList();
-  /** By the number of the document. */
-  #states = new Uint8Array(0);
-  readonly #leftOut: number[] = [];
-  #sorter: KeySorter | undefined;
-  /** True while every document has one entry and is unchanged. */
-  #isAllPlain = true;
-  #writtenCount = 0;
+  #order: Int32Array | undefined;
   readonly #held: Reservation;
+  /** How many more documents the run may take. */
+  #documentsLeft: number;
 
-  constructor(rows: RowAccess, index: Index) {
-    super();
-    assert(!index.isUnique, "a unique index is built only under locks");
+  constructor(rows: RowAccess, index: Index, documentsMax: number) {
+    this.#documentsLeft = Math.min(documentsMax, ENTRIES_MAX);
     this.#rows = rows;
     this.#index = index;
     this.#names = namesOf([index]);
     this.#held = chargeQuery(rows.sortSpace, STEP_BYTES);
-  }
-
-  get documentCount(): number {
-    return this.#rowStarts.length;
+    this.#keyStarts.push(0);
   }
 
   /** Whether another document may be added. It takes memory for the run as that grows. */
   hasRoom(): boolean {
-    const count = Math.max(this.#keyStarts.length, this.documentCount);
-    return count < ENTRIES_MAX && this.#leftOut.length === 0 && this.#hasMemory();
+    const isFull = this.#documentsLeft === 0 || this.#valueStarts.length >= ENTRIES_MAX;
+    return !isFull && this.unfit === undefined && this.#hasMemory();
   }
 
   #hasMemory(): boolean {
     const { memory } = this.#rows.sortSpace;
-    const count = this.#keyStarts.length + this.documentCount;
     // The arrays double when they grow.
-    const wantedBytes = 2 * (this.#bytes.position + NUMBERS_BYTES * count);
+    const wantedBytes = 2 * (this.#bytes.position + NUMBERS_BYTES * this.#valueStarts.length);
     while (wantedBytes > this.#held.bytes) {
       if (this.#held.bytes >= BYTES_MAX) return false;
       if (memory.usedBytes > memory.limitBytes * USED_SHARE_MAX) return false;
@@ -105,17 +95,13 @@ export class EntryRun extends ManyFields {
   /** Adds the document of a row. Returns no promise where its entry can be written from its bytes. */
   add(row: RowBytes): Promise<void> | undefined {
     const bytes = this.#bytes;
-    const { key, keyFrom, keyTo } = row;
-    const at = bytes.claim(keyTo - keyFrom);
-    copyBytes(bytes.buffer, at, key, keyFrom, keyTo - keyFrom);
     const start = bytes.position;
-    this.#rowStarts.push(at);
-    this.#rowEnds.push(start);
+    this.#documentsLeft--;
     const shortcut = this.#rows.shortcuts["encoded-fields"];
     const value = shortcut.isOn ? tryWriteEntry(bytes, this.#index, row, this.#flags) : undefined;
     if (value === undefined)
       return this.#addDecoded(
-        key.subarray(keyFrom, keyTo),
+        row.key.subarray(row.keyFrom, row.keyTo),
         row.value.subarray(row.valueFrom, row.valueTo),
       );
     shortcut.noteTaken();
@@ -123,11 +109,9 @@ export class EntryRun extends ManyFields {
     return undefined;
   }
 
-  /** A document that does not fit the index, or the memory, is left out and ends the run. */
   async #addDecoded(key: Uint8Array, row: Uint8Array): Promise<void> {
     const { budget: turns, sortSpace } = this.#rows;
     const index = this.#index;
-    this.#isAllPlain = false;
     const means = { turns, decoding: sortSpace.decoding };
     let isWhole = false;
     try {
@@ -137,7 +121,7 @@ export class EntryRun extends ManyFields {
     } catch (error) {
       if (!isKvsError(error, "INDEX_BAD_DOCUMENT", "MEMORY_LIMIT")) throw error;
     }
-    if (!isWhole) this.#leftOut.push(this.documentCount - 1);
+    if (!isWhole) this.unfit = key.slice();
   }
 
   async #addAll(entries: Iterable<KeyedEntry>): Promise<boolean> {
@@ -160,10 +144,8 @@ export class EntryRun extends ManyFields {
     assert(isEntryKey(this.#index, bytes.buffer, keyStart), "a run holds only its index's entries");
     const at = bytes.claim(value.length);
     copyBytes(bytes.buffer, at, value, 0, value.length);
-    this.#keyStarts.push(keyStart);
     this.#valueStarts.push(at);
-    this.#valueEnds.push(bytes.position);
-    this.#documents.push(this.documentCount - 1);
+    this.#keyStarts.push(bytes.position);
   }
 
   /** The keys of the flags that the entries need. */
@@ -171,76 +153,35 @@ export class EntryRun extends ManyFields {
     return flagKeys(this.#index, this.#flags);
   }
 
-  /** A copy of the row key of a document. */
-  rowKeyOf(document: number): Uint8Array {
-    return this.#rowKeyView(document).slice();
-  }
-
-  #rowKeyView(document: number): Uint8Array {
-    return this.#bytes.view(this.#rowStarts.at(document), this.#rowEnds.at(document));
-  }
-
   async sortEntries(turns: Turns): Promise<void> {
-    this.#states = new Uint8Array(this.documentCount);
-    for (const document of this.#leftOut) this.#states[document] = LEFT_OUT;
-    const [starts, ends] = [this.#keyStarts.view(), this.#valueStarts.view()];
-    const sorter = new KeySorter(this.#bytes.buffer, starts, ends);
+    const starts = this.#keyStarts.view().subarray(0, -1);
+    const sorter = new KeySorter(this.#bytes.buffer, starts, this.#valueStarts.view());
     do await turns.wait();
     while (!sorter.step(SORT_SLICE_ENTRIES));
-    this.#sorter = sorter;
+    this.#order = sorter.order;
   }
 
-  /** Keeps the entries of the document with this row key out of all later batches, if it is in the run. */
-  noteChanged(key: Uint8Array): void {
-    for (let low = 0, high = this.documentCount; low < high;) {
-      const middle = (low + high) >>> 1;
-      const difference = compareBytes(this.#rowKeyView(middle), key);
-      if (difference < 0) low = middle + 1;
-      else if (difference > 0) high = middle;
-      else {
-        this.#isAllPlain = false;
-        if (this.#states[middle] === CURRENT) this.#states[middle] = CHANGED;
-        return;
-      }
+  /** The entries in key order. Those with equal keys are in the order in which they were added. */
+  *pieces(size: PieceSize): Iterable<SortedEntries> {
+    const order = this.#order;
+    assert(order !== undefined, "a run is sorted before it is read");
+    for (let next = 0; next < order.length;) {
+      const bounds = this.#boundsOf(order.subarray(next, next + size.entries), size.bytes);
+      next += bounds.length / 3;
+      yield { bytes: this.#bytes.buffer, bounds };
     }
   }
 
-  get isWritten(): boolean {
-    return this.#writtenCount === this.#keyStarts.length;
-  }
-
-  /** Encodes a batch of the next entries, of which it looks at so many at most. */
-  writeBatch(writer: ByteWriter, entriesMax: number): void {
-    const { order } = this.#sorter!;
-    const end = Math.min(order.length, this.#writtenCount + entriesMax);
+  #boundsOf(entries: Int32Array, bytesMax: number): number[] {
     const bounds: number[] = [];
-    for (let bytes = 0; this.#writtenCount < end && bytes < BATCH_BYTES;) {
-      const entry = order[this.#writtenCount++]!;
-      if (!this.#isAllPlain && !this.#isWanted(entry, order[this.#writtenCount])) continue;
+    for (let at = 0, bytes = 0; at < entries.length && bytes < bytesMax; at++) {
+      const entry = entries[at]!;
       const start = this.#keyStarts.at(entry);
-      const valueEnd = this.#valueEnds.at(entry);
-      bounds.push(start, this.#valueStarts.at(entry), valueEnd);
-      bytes += valueEnd - start;
+      const end = this.#keyStarts.at(entry + 1);
+      bounds.push(start, this.#valueStarts.at(entry), end);
+      bytes += end - start;
     }
-    encodePuts(writer, this.#bytes.buffer, bounds);
-  }
-
-  /** Whether an entry goes into its batch. Notes that its document is left out, if that has changed. */
-  #isWanted(entry: number, next: number | undefined): boolean {
-    const document = this.#documents.at(entry);
-    if (this.#states[document] === CHANGED) {
-      this.#states[document] = LEFT_OUT;
-      this.#leftOut.push(document);
-    }
-    if (this.#states[document] === LEFT_OUT) return false;
-    // A document may give the same entry twice. The later one counts.
-    if (next === undefined || this.#documents.at(next) !== document) return true;
-    return this.#sorter!.compare(entry, next) !== 0;
-  }
-
-  /** The numbers of the documents that the batches so far lack entries of. */
-  get leftOut(): readonly number[] {
-    return this.#leftOut;
+    return bounds;
   }
 
   release(): void {

@@ -350,10 +350,17 @@ export class IndexChanges implements SecondaryWrites {
     if (this.keys.push(claim.entry.key) > ENTRIES_MAX) throw tooManyEntries();
   }
 
-  /** All that are given up go first, so documents of one write may exchange their keys. */
+  /**
+   * All that are given up go first, so documents of one write may exchange their keys.
+   *
+   * During a build, a key that is given up may belong to a twin. Its entry is then written again.
+   * Otherwise a transaction would not conflict with a build that indexes the old version of its
+   * document once the twin is gone.
+   */
   async #settleClaims(): Promise<readonly Mutation[]> {
     const freed = new Map<string, Uint8Array>();
     const taken = new Map<string, Claim>();
+    const ofTwins = new Map<string, Mutation>();
     for (const [at, claim] of [...this.#released, ...this.#claimed].entries()) {
       if (at % SLICE_ENTRIES === SLICE_ENTRIES - 1) await this.#rows.budget.wait();
       const { key, value } = claim.entry;
@@ -368,9 +375,14 @@ export class IndexChanges implements SecondaryWrites {
         taken.set(name, claim);
         freed.delete(name);
         this.#mutations.push({ type: "put", key, value });
-      } else if (other === undefined) freed.set(name, key); // during a build it may belong to a twin
+      } else if (other === undefined) freed.set(name, key);
+      else ofTwins.set(name, { type: "put", key, value: held!.value });
     }
-    return this.#mutations.concat(Array.from(freed.values(), (key) => ({ type: "delete", key })));
+    const rewritten = [...ofTwins].filter(([name]) => !freed.has(name) && !taken.has(name));
+    return this.#mutations.concat(
+      rewritten.map(([, put]) => put),
+      Array.from(freed.values(), (key) => ({ type: "delete", key })),
+    );
   }
 
   async #duplicate(

@@ -9,9 +9,9 @@ import {
   readVarint,
   writeValueKey,
 } from "@kvs/codec/internal";
-import { type RowBytes } from "@kvs/txn";
+import { type Mutation, type RowBytes } from "@kvs/txn";
 import { collate } from "../language/collation/collation.ts";
-import { SPACE_BYTES, rowKey, rowKeyOfTail, spaceAt } from "../rows/rows.ts";
+import { SPACE_BYTES, keyOfRow, rowKey, rowKeyOfTail, spaceAt } from "../rows/rows.ts";
 import type { IndexLayout } from "./index-kind.ts";
 
 /**
@@ -206,4 +206,9 @@ export function cutKeyFlag({ space }: Pick<IndexLayout, "space">): Uint8Array {
 
 export function progressKey({ space }: Pick<IndexLayout, "space">): Uint8Array {
   return rowKey(space, Uint8Array.of(0, 3));
+}
+
+/** Notes that a build has done the documents up to this row. */
+export function progressAt(index: Pick<IndexLayout, "space">, row: Uint8Array): Mutation {
+  return { type: "put", key: progressKey(index), value: keyOfRow(row) };
 }

@@ -7,6 +7,7 @@ const RETRY_MS = 1000;
 export class BackgroundTask {
   readonly #clock: Clock;
   readonly #step: () => Promise<number | undefined>;
+  readonly #onStopped: (() => Promise<void>) | undefined;
   #timer: Timer | undefined;
   #dueMs = Infinity;
   #running: Promise<void> | undefined;
@@ -15,8 +16,16 @@ export class BackgroundTask {
   /** Why the latest step failed, if it did. */
   failure: unknown;
 
-  /** @param step Returns the milliseconds until the next step; `undefined`: none before `wake`. If it fails, it is repeated. */
-  constructor(clock: Clock, step: () => Promise<number | undefined>) {
+  /**
+   * @param step Returns the milliseconds until the next step; `undefined`: none before `wake`. If it fails, it is repeated.
+   * @param onStopped Frees what the work holds between two steps.
+   */
+  constructor(
+    clock: Clock,
+    step: () => Promise<number | undefined>,
+    onStopped?: () => Promise<void>,
+  ) {
+    this.#onStopped = onStopped;
     this.#clock = clock;
     this.#step = step;
   }
@@ -39,6 +48,7 @@ export class BackgroundTask {
     this.#isStopped = true;
     this.#timer?.cancel();
     await this.#running;
+    await this.#onStopped?.();
   }
 
   #schedule(): void {

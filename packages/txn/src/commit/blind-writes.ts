@@ -11,8 +11,8 @@
  * time to live. `CommitPipeline.writeBlind` accepts it if invariant 1 holds, the change log is off,
  * and the commit log needs no wait. Raft reports the commit before the apply, unless applying lags.
  *
- * 1. A blind write begins only while no transaction is open or prepared, no call of
- *    `Transactions.watching` runs, and nobody holds or guards its key.
+ * 1. A blind write begins only while no transaction is open or prepared, no `WriteWatch` is open,
+ *    and nobody holds or guards its key.
  * 2. `lockAll` comes before every request for a lock, and every new entry or reader of the window.
  *    So the keys are still free then, the window stays in the order of the proposals, and all
  *    others find what they would have found had these writes locked from the start.

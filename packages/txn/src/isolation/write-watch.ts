@@ -7,12 +7,13 @@ export interface WriteWatchDependencies {
   readonly window: ConflictWindow;
   readonly source: { readonly publishedTs: Timestamp };
   readonly isInDoubt: () => boolean;
+  readonly onClose: () => void;
 }
 
 /**
  * Internal to KVS.
  * Reports the keys that other writers have written since the watch began, for work that reads
- * without locks. See `Transactions.watching`.
+ * without locks. See `Transactions.watch`.
  *
  * The watch sees each batch from the moment it is submitted to the commit log. Suppose that you
  * submit a batch in the same turn of the event loop in which `next` returned `undefined`. Then
@@ -45,7 +46,7 @@ export class WriteWatch {
 
   /**
    * Examines the next few keys that have been written or are being written. Each key is examined
-   * only once, so pass the same range every time. Check `isLost` before each call.
+   * only once, so never pass a wider range than before. Check `isLost` before each call.
    *
    * @returns The examined keys that are in the range, or `undefined` if no keys are left.
    */
@@ -63,5 +64,10 @@ export class WriteWatch {
     const lockKeys = this.#entry!.lockKeys.slice(this.#seenKeys, (this.#seenKeys += SLICE_KEYS));
     const wanted = lockKeyRangeOf(range);
     return lockKeys.filter((lockKey) => isInRange(lockKey, wanted)).map(keyOfLockKey);
+  }
+
+  /** Ends the watch, which must not be used afterwards. A second call does nothing. */
+  close(): void {
+    this.#deps.onClose();
   }
 }

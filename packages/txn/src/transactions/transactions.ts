@@ -11,6 +11,7 @@ import {
   scheduleUpkeep,
   shortcutsOf,
   sleep,
+  requireBytes,
 } from "@kvs/env/internal";
 import { MAIN_TREE } from "../base/batch-format.ts";
 import { type ChangeStage, type CommitLog, type WriteNumber } from "../store/commit-log.ts";
@@ -154,7 +155,7 @@ export class Transactions extends ManyFields {
   readonly #context: TransactionContext;
   readonly #pipeline: CommitPipeline;
   readonly #prepared: PreparedTransactions | undefined;
-  /** Where the calls of `watching` began. */
+  /** The watches that are open. */
   readonly #watches = new Set<{ readonly timestamp: Timestamp }>();
   readonly #epoch: string;
   #lastAge = 0;
@@ -467,39 +468,25 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Runs work that reads without locks, and writes only if what it has read is unchanged. Unlike a
-   * transaction, it does not lock and record each key that it writes.
-   *
-   * @param body Receives `isUnwritten`, which tests whether a range is certainly unchanged since
-   *   this call: none of its keys has been written, is being written, or is in a prepared
-   *   transaction. The result is valid for the current turn of the event loop. Work that is able to
-   *   skip changed keys can get those keys from the `WriteWatch` instead. `isUnwritten` then
-   *   ignores the writes that the watch has reported.
+   * Starts to record the keys that are written, for work that reads without locks. Close the watch
+   * when that work ends.
    */
-  async watching<T>(
-    body: (isUnwritten: (range: KeyRange) => boolean, watch: WriteWatch) => Promise<T>,
-  ): Promise<T> {
-    const window = this.#window;
-    const isInDoubt = (): boolean => this.#pipeline.isInDoubt;
-    const watch = new WriteWatch({ window, source: this.#options.source, isInDoubt });
+  watch(): WriteWatch {
+    const watch: WriteWatch = new WriteWatch({
+      window: this.#window,
+      source: this.#options.source,
+      isInDoubt: () => this.#pipeline.isInDoubt,
+      onClose: () => this.#watches.delete(watch),
+    });
     this.#pipeline.lockBlindWrites();
     this.#watches.add(watch);
-    try {
-      return await body(
-        (range) =>
-          !watch.isLost &&
-          window.writtenInRange(lockKeyRangeOf(range), watch.timestamp) === undefined,
-        watch,
-      );
-    } finally {
-      this.#watches.delete(watch);
-    }
+    return watch;
   }
 
   /**
    * Internal to KVS.
-   * Synchronously encodes a batch and submits it to the commit log, for work that runs inside
-   * `watching`. The keys are neither locked nor recorded for conflict detection, so no transaction
+   * Synchronously encodes a batch and submits it to the commit log, for work that has a
+   * `watch`. The keys are neither locked nor recorded for conflict detection, so no transaction
    * may read them.
    *
    * @throws {KvsError} Commit log errors.
@@ -554,7 +541,8 @@ export class Transactions extends ManyFields {
 
   /** Returns whether a write of this key in the main tree would have to wait for a lock now. */
   isLocked(key: Uint8Array): boolean {
-    return !this.#locks.isFree(lockKeyOf(MAIN_TREE, key));
+    requireBytes("key", key);
+    return !this.#locks.isEmpty && !this.#locks.isFree(lockKeyOf(MAIN_TREE, key));
   }
 
   /**

@@ -130,16 +130,15 @@ test("a transaction that begins while a blind write is under way conflicts with 
     await expect(committed).rejects.toMatchObject({ code: "TXN_CONFLICT" });
   }));
 
-test("a watched range counts as written while a blind write is under way, and after it", () =>
+test("a watch reports a blind write that was under way when it began", () =>
   withTransactions(async ({ transactions, log, blind }) => {
     const written = blind("k", "1");
 
-    await transactions.watching(async (isUnwritten) => {
-      expect(isUnwritten(ALL)).toBe(false);
-      expect(blind("other", "1")).toBeUndefined();
-      await log.publishNext();
-      expect(isUnwritten(ALL)).toBe(false);
-    });
+    const watch = transactions.watch();
+    expect(blind("other", "1")).toBeUndefined();
+    await log.publishNext();
+    expect(watch.next(ALL)).toEqual([bytes("k")]);
+    watch.close();
 
     await written;
   }));
@@ -175,7 +174,7 @@ test("a blind write comes before a later proposal in the window, though that had
     const open = transactions.begin();
     await log.publishNext();
 
-    await transactions.watching(async (isUnwritten) => expect(isUnwritten(ALL)).toBe(false));
+    expect(transactions.watch().next(ALL)).toEqual([bytes("slow")]);
 
     await log.publishNext();
     await Promise.all([slow, written, open.rollback()]);

@@ -312,35 +312,37 @@ test.each(BOTH)(
     withTransactions(isOrdered, async ({ transactions }) => {
       await writeKey(transactions, "a1");
 
-      const answers = await transactions.watching(async (isUnwritten) => {
-        const others = () =>
-          Array.from({ length: 70 }, (_, at) => writeKey(transactions, `b${at}`));
-        await Promise.all(others());
-        const before = isUnwritten(RANGE);
-        const written = writeKey(transactions, "a2");
-        const underWay = isUnwritten(RANGE);
-        await Promise.all([written, ...others()]);
-        return [before, underWay, isUnwritten(RANGE)];
-      });
+      const watch = transactions.watch();
+      const reported = (): unknown[] => {
+        const keys: Uint8Array[] = [];
+        for (let some = watch.next(RANGE); some !== undefined; some = watch.next(RANGE))
+          keys.push(...some);
+        return keys.map((key) => text(key));
+      };
+      const others = () => Array.from({ length: 70 }, (_, at) => writeKey(transactions, `b${at}`));
 
-      expect(answers).toEqual([true, false, false]);
+      await Promise.all(others());
+      const before = reported();
+      const written = writeKey(transactions, "a2");
+      const underWay = reported();
+      await Promise.all([written, writeKey(transactions, "a3"), ...others()]);
+
+      expect([before, underWay, reported()]).toEqual([[], ["a2"], ["a3"]]);
     }),
 );
 
-test("a watch vouches for no range once the window has forgotten writes", () =>
+test("a watch is lost once the window has forgotten writes", () =>
   withStore(newStorage(), async (store, environment) => {
     const options = { source: store, log: store.commitLog, windowKeysMax: 4 };
     const transactions = await Transactions.open(environment, options);
 
-    const answer = await transactions.watching(async (isUnwritten) => {
-      for (const key of ["a1", "b1", "b2", "b3", "b4", "b5"]) await writeKey(transactions, key);
-      return isUnwritten(RANGE);
-    });
+    const watch = transactions.watch();
+    for (const key of ["a1", "b1", "b2", "b3", "b4", "b5"]) await writeKey(transactions, key);
 
-    expect(answer).toBe(false);
+    expect(watch.isLost).toBe(true);
   }));
 
-test("a watch vouches for no range while a write may still take effect", () =>
+test("a watch is lost while a write may still take effect", () =>
   withTransactions(true, async ({ store, transactions }) => {
     const lost = new KvsError("TXN_POISONED", "nobody knows", { outcome: "unknown" });
     vi.spyOn(store.commitLog, "append").mockImplementationOnce(({ listener }) =>
@@ -348,5 +350,5 @@ test("a watch vouches for no range while a write may still take effect", () =>
     );
     await expect(writeKey(transactions, "a1")).rejects.toBe(lost);
 
-    expect(await transactions.watching(async (isUnwritten) => isUnwritten(RANGE))).toBe(false);
+    expect(transactions.watch().isLost).toBe(true);
   }));

@@ -37,25 +37,20 @@ test("a watch tells once each key of its range that was written since it began",
     const many = Array.from({ length: SLICE_KEYS + 1 }, (_, n) => `c${n}`);
     await write("b before");
 
-    await transactions.watching(async (_, watch) => {
-      await write("a", "b", "d");
-      await write(...many);
+    const watch = transactions.watch();
+    await write("a", "b", "d");
+    await write(...many);
 
-      expect([watch.isLost, told(watch), told(watch)]).toEqual([false, ["b", ...many], []]);
-    });
+    expect([watch.isLost, told(watch), told(watch)]).toEqual([false, ["b", ...many], []]);
   }));
 
-test("a range is written from the proposal on, until the watch has told of it", () =>
-  withWrites((transactions, write) =>
-    transactions.watching(async (isUnwritten, watch) => {
-      await write("a");
-      const answers = [isUnwritten(RANGE)];
+test("a watch tells of a write from its proposal on, and not again when it is published", () =>
+  withWrites(async (transactions, write) => {
+    const watch = transactions.watch();
 
-      const writing = write("c");
-      answers.push(isUnwritten(RANGE));
-      await writing;
-      told(watch);
+    const writing = write("c");
+    const early = told(watch);
+    await writing;
 
-      expect([...answers, isUnwritten(RANGE)]).toEqual([true, false, true]);
-    }),
-  ));
+    expect([early, told(watch)]).toEqual([["c"], []]);
+  }));

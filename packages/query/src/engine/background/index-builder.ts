@@ -1,18 +1,23 @@
 import { ByteWriter, DATE_MAX_MS, readValueKey, toDate } from "@kvs/codec/internal";
-import { type KvsError, type TestHooks, assert, isKvsError, withoutCode } from "@kvs/env/internal";
+import {
+  type KvsError,
+  ManyFields,
+  type TestHooks,
+  assert,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env/internal";
 import {
   type Entry,
   type Evaluation,
   type KeyInterval,
   type Mutation,
-  RowBytes,
   type ScanRange,
   UNORDERED,
-  type WriteWatch,
 } from "@kvs/txn/internal";
 import { mutationsFor } from "../../execution/mutations-for.ts";
 import { type RowStore } from "../../rows/row-store.ts";
-import { SPACE_BYTES, keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";
+import { SPACE_BYTES, rowKey, rowRange } from "../../rows/rows.ts";
 import { behindKey } from "../../plans/range-reader.ts";
 import {
   type BuildFailure,
@@ -20,36 +25,35 @@ import {
   type Catalogs,
   withState,
 } from "../../indexes/catalog.ts";
-import { EntryRun } from "../../indexes/entry-run.ts";
 import { IndexChanges } from "../../indexes/index-changes.ts";
 import { namesOf } from "../../indexes/indexed-members.ts";
 import type { Index } from "../../indexes/index-kind.ts";
-import { progressKey, rowKeyOfEntry, writeFieldKey } from "../../indexes/index-rows.ts";
+import { progressAt, progressKey, rowKeyOfEntry, writeFieldKey } from "../../indexes/index-rows.ts";
 import { versionRowRemovals } from "../../indexes/version-floors.ts";
 import { type DocumentChange } from "../../rows/write-parts.ts";
 import { EXPIRY_MS, type ExpirySchedule } from "./expiry-schedule.ts";
+import { type BuildOutcome, type PassSteps, SortedPass } from "./sorted-pass.ts";
 
 /** The rows of one step. Their documents are locked for one commit: some 10 ms. */
 const SLICE_ROWS = 1000;
 const SLICE_BYTES: number = 1 << 20;
-/** A batch of a sorted run has so many times the rows of a slice. Other writes wait while it is applied. */
-const BATCH_TIMES = 4;
-/** The documents of one run. Drops, expiry and closing the database wait for the run. */
-const RUN_BYTES: number = 64 << 20;
-/** Writes that a run learns of between two looks at the clock: more than others make in a turn. */
-const CATCH_UP_KEYS = 2048;
-/** Slices that are locked after a run has failed. Each try may be wasted work. */
+/** The runs of one pass, at most: some 16 million entries. A crash wastes the current pass. */
+const RUNS_MAX = 64;
+/** Each pass has so many times the runs of the one before, so it rewrites few entries of others. */
+const GROWTH = 8;
+/** The same after a failure, which then wastes about half of the work if it repeats. */
+const GROWTH_AFTER_FAILURE = 2;
+/** Slices that are locked after a pass has failed. Each try may be wasted work. */
 const LOCKED_SLICES = 32;
 /** In simulations, so that a small collection takes many steps. */
 const SHORT_SLICE_ROWS = 5;
-const SHORT_RUN_ROWS = 50;
+const SHORT_RUN_ROWS = 10;
 /** The pause after a catalog was found that is not durable. */
 const DOUBT_MS = 10;
 /** Failed builds that a catalog remembers. */
 const FAILURES_MAX = 8;
 /** The errors of a commit with too many entries, or too many bytes. */
 const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE", "TXN_VALUE_TOO_LARGE"] as const;
-const NOTHING = new Uint8Array(0);
 
 /** What the background work of one collection needs. */
 export interface UpkeepDependencies {
@@ -63,9 +67,6 @@ export interface UpkeepDependencies {
   readonly requireRoom: () => Promise<void> | undefined;
 }
 
-/** What a slice or a run has come to. */
-type Outcome = "advanced" | "at-end" | "failed";
-
 /**
  * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
  * dropped ones and of a dropped collection, removing expired documents. `IndexPacker` builds the packed indexes.
@@ -77,15 +78,14 @@ type Outcome = "advanced" | "at-end" | "failed";
  * 1. From `building` on, every write keeps the entries of the documents that it changes.
  * 2. The build began after that, so it finds every document that no such write has made. Each batch of the build has
  *    entries of documents only as these are when the batch is applied.
- * 3. The plain way is to lock a slice of documents and read them again. A unique index is built like this, and any other
- *    after a run has failed. So a build advances under any load.
- * 4. A run reads many documents without locks, and commits their entries in sorted order, which is several times as fast.
- *    In the turn that proposes a batch, it leaves out the documents that were written since it began. A write that keeps
- *    the indexed values writes no entry, so the run ends by doing those documents the plain way.
- * 5. Progress is noted at the end of a slice or run. After a crash the run is repeated: by rule 1, the entries that it has
- *    left are still right.
+ * 3. The plain way is to lock a slice of documents and read them again. A build does that for a
+ *    while after a pass has failed, so it advances under any load.
+ * 4. A `SortedPass` reads many documents without locks, and commits their entries in sorted order,
+ *    which is several times as fast. Passes start small and grow, so a build also advances between
+ *    frequent crashes.
+ * 5. Progress is noted at the end of a slice or pass.
  */
-export class IndexBuilder {
+export class IndexBuilder extends ManyFields {
   readonly #rows: RowStore;
   readonly #catalogs: Catalogs;
   readonly #space: number;
@@ -98,6 +98,11 @@ export class IndexBuilder {
   #expiredMs: number;
   /** Slices of builds that are to be locked before the next try without locks. */
   #lockedSlices = 0;
+  /** The space of the index that is being built, its unfinished pass, and the size of the next. */
+  #builtSpace: number | undefined;
+  #pass: PassSteps<BuildOutcome> | undefined;
+  #runsMax = 1;
+  #growth = GROWTH;
   /** Up to where a dropped space is empty. Starting at its head each time would pass all that was removed. */
   #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
   /** Whether the collection was dropped, and nothing is left of it. */
@@ -108,6 +113,7 @@ export class IndexBuilder {
     { rows, catalogs, space, hooks, expiry, requireRoom }: UpkeepDependencies,
     wake: () => void,
   ) {
+    super();
     this.#expiry = expiry;
     this.#wake = wake;
     this.#requireRoom = requireRoom;
@@ -130,6 +136,7 @@ export class IndexBuilder {
       return DOUBT_MS;
     }
     const building = indexes.find(({ state, packed }) => state === "building" && !packed);
+    if (building?.space !== this.#builtSpace) await this.abandonPass();
     const dropping = indexes.find(({ state }) => state === "dropping");
     // A build may be waiting for a lock, or for the room that a dropped index takes.
     if (dropping !== undefined) await this.#remove(dropping);
@@ -171,32 +178,84 @@ export class IndexBuilder {
   }
 
   async #buildOrFail(index: Index): Promise<void> {
+    if (this.#builtSpace !== index.space) {
+      this.#builtSpace = index.space;
+      this.#lockedSlices = 0;
+      this.#runsMax = 1;
+      this.#growth = GROWTH;
+    }
     try {
-      await fitting(this.#sliceRows, (count) => this.#build(index, count));
+      const outcome = await fitting(this.#sliceRows, (count) => this.#build(index, count));
+      // By rule 1, later documents have their entries. To wait for an empty slice would follow a stream of inserts for ever.
+      if (outcome !== "at-end") return;
+      await this.#catalogs.change(this.#space, (entry) =>
+        withState(entry, index.space, "building", "ready"),
+      );
     } catch (error) {
       await failBuild(this.#catalogs, this.#space, index, error);
     }
   }
 
-  async #build(index: Index, count: number): Promise<void> {
+  async #build(index: Index, count: number): Promise<BuildOutcome | undefined> {
     const done = await this.#rows.readForWrite(progressKey(index));
     const { gte, lt } = rowRange(this.#space, undefined, undefined);
     const rest = { gte: done === undefined ? gte : behindKey(rowKey(this.#space, done.value)), lt };
-    const mayRun = !index.isUnique && this.#rows.shortcuts["entry-run"].isOn;
-    const isLocked = !mayRun || this.#lockedSlices-- > 0;
-    if (!isLocked) this.#lockedSlices = LOCKED_SLICES; // in whatever way the try fails
-    const outcome = await (isLocked
-      ? this.#buildSlice(index, rest, count)
-      : this.#tryRun(index, rest));
-    if (!isLocked && outcome !== "failed") this.#lockedSlices = 0;
-    // By rule 1, later documents have their entries. To wait for an empty slice would follow a stream of inserts for ever.
-    if (outcome !== "at-end") return;
-    await this.#catalogs.change(this.#space, (entry) =>
-      withState(entry, index.space, "building", "ready"),
-    );
+    const isLocked = !this.#rows.shortcuts["entry-run"].isOn || this.#lockedSlices > 0;
+    if (this.#pass !== undefined || !isLocked) return this.#stepPass(index, rest);
+    this.#lockedSlices--;
+    return this.#buildSlice(index, rest, count);
   }
 
-  async #buildSlice(index: Index, rest: KeyInterval, limit: number): Promise<Outcome> {
+  /** Rule 4. Returns `undefined` while the pass goes on. */
+  async #stepPass(index: Index, rest: KeyInterval): Promise<BuildOutcome | undefined> {
+    const steps = (this.#pass ??= this.#beginPass(index, rest));
+    let outcome: BuildOutcome | undefined = "failed"; // also if the step throws
+    try {
+      const step = await steps.next();
+      outcome = step.done === true ? step.value : undefined;
+      return outcome;
+    } finally {
+      if (outcome !== undefined) this.#endPass(outcome);
+    }
+  }
+
+  #beginPass(index: Index, rest: KeyInterval): PassSteps<BuildOutcome> {
+    this.#rows.shortcuts["entry-run"].noteTaken();
+    return SortedPass.steps({
+      rows: this.#rows,
+      index,
+      space: this.#space,
+      rest,
+      runsMax: this.#runsMax,
+      runDocumentsMax: this.#sliceRows === SLICE_ROWS ? Infinity : SHORT_RUN_ROWS,
+      sliceRows: this.#sliceRows,
+      catalog: async () => {
+        const catalog = await this.#catalogs.current(this.#space);
+        return maintains(catalog, index) ? catalog : undefined;
+      },
+      requireRoom: this.#requireRoom,
+      redo: (keys) =>
+        fitting(keys.length, (count) => this.#writeLocked(index, keys.slice(0, count), false)),
+    });
+  }
+
+  #endPass(outcome: BuildOutcome): void {
+    this.#pass = undefined;
+    if (outcome === "failed") {
+      this.#lockedSlices = LOCKED_SLICES;
+      this.#growth = GROWTH_AFTER_FAILURE;
+    }
+    this.#runsMax = outcome === "advanced" ? Math.min(RUNS_MAX, this.#runsMax * this.#growth) : 1;
+  }
+
+  /** Frees what an unfinished pass holds. Call it after the last step. */
+  async abandonPass(): Promise<void> {
+    const steps = this.#pass;
+    this.#pass = undefined;
+    await steps?.return("failed");
+  }
+
+  async #buildSlice(index: Index, rest: KeyInterval, limit: number): Promise<BuildOutcome> {
     const slice = await this.#slice(rest, limit);
     if (slice.length === 0) return "at-end";
     const asking = this.#requireRoom();
@@ -236,100 +295,6 @@ export class IndexBuilder {
       return { catalog: current, mutations, secondary };
     });
     return count;
-  }
-
-  /** Rule 4. Entries need no locks either: each belongs to one document, and no query reads the index yet. */
-  async #tryRun(index: Index, rest: KeyInterval): Promise<Outcome> {
-    this.#rows.shortcuts["entry-run"].noteTaken();
-    const run = new EntryRun(this.#rows, index);
-    try {
-      const outcome = await this.#rows.transactions.watching(async (_, watch) => {
-        const read = await this.#readRun(run, rest);
-        await run.sortEntries(this.#rows.budget);
-        return (await this.#writeRun(index, run, watch)) ? read : "failed";
-      });
-      if (outcome === "failed" || run.documentCount === 0) return outcome;
-      for (let done = 0; done < run.leftOut.length;) {
-        const documents = run.leftOut.slice(done, done + this.#sliceRows);
-        const keys = documents.map((document) => run.rowKeyOf(document));
-        done += await this.#writeLocked(index, keys, false);
-      }
-      assert(run.isWritten, "a build records its progress only after the run's entries");
-      await this.#writeRows(index, [progressAt(index, run.rowKeyOf(run.documentCount - 1))]);
-      return outcome;
-    } finally {
-      run.release();
-    }
-  }
-
-  async #readRun(run: EntryRun, rest: KeyInterval): Promise<Outcome> {
-    const countMax = this.#sliceRows === SLICE_ROWS ? Infinity : SHORT_RUN_ROWS;
-    const row = new RowBytes();
-    let bytes = 0;
-    for await (const batch of this.#rows.scan({ ...rest, isLent: true })) {
-      for (let at = 0; at < batch.count; at++) {
-        if (!run.hasRoom() || bytes > RUN_BYTES || run.documentCount === countMax)
-          return "advanced";
-        const adding = run.add(batch.point(at, row));
-        bytes += row.valueTo - row.valueFrom;
-        if (adding === undefined) continue;
-        await adding;
-        if (at % 32 === 31) await this.#rows.budget.wait();
-      }
-      await this.#rows.budget.wait();
-    }
-    return "at-end";
-  }
-
-  /** Commits the flags and the sorted entries of a run. False if the index is dropped, or the watch has lost track. */
-  async #writeRun(index: Index, run: EntryRun, watch: WriteWatch): Promise<boolean> {
-    const rows = this.#rows;
-    const flags = run.flagKeys();
-    for (let at = 0; at < flags.length; at += SLICE_ROWS) {
-      const keys = flags.slice(at, at + SLICE_ROWS);
-      await this.#writeRows(
-        index,
-        keys.map((key) => ({ type: "put", key, value: NOTHING })),
-      );
-    }
-    const documents = rowRange(this.#space, undefined, undefined);
-    while (!watch.isLost && !run.isWritten) {
-      const asking = this.#requireRoom();
-      if (asking !== undefined) await asking;
-      await rows.budget.wait();
-      const catalog = await this.#catalogs.current(this.#space);
-      if (!maintains(catalog, index)) return false;
-      if (catalog.isCurrent && this.#hasCaughtUp(run, watch, documents)) {
-        const count = BATCH_TIMES * this.#sliceRows;
-        await rows.transactions.writeUnlocked((writer) => {
-          assert(catalog.isCurrent, "an unlocked batch follows the current catalog");
-          assert(!watch.isLost, "an unlocked batch knows which documents have changed");
-          run.writeBatch(writer, count);
-        });
-      }
-    }
-    return run.isWritten;
-  }
-
-  /** Tells the run which documents were written meanwhile. False if that takes more than this turn, or cannot be known. */
-  #hasCaughtUp(run: EntryRun, watch: WriteWatch, documents: KeyInterval): boolean {
-    if (watch.isLost) return false;
-    for (let count = 0; count < CATCH_UP_KEYS;) {
-      const keys = watch.next(documents);
-      if (keys === undefined) return true;
-      for (const key of keys) run.noteChanged(key);
-      count += Math.max(1, keys.length);
-    }
-    return false;
-  }
-
-  /** Writes rows of the index that are no entries, unless it is dropped. */
-  async #writeRows(index: Index, mutations: readonly Mutation[]): Promise<void> {
-    const evaluate = async (): Promise<Evaluation> => {
-      const catalog = await this.#catalogs.current(this.#space);
-      return maintains(catalog, index) ? { catalog, mutations } : [];
-    };
-    await this.#rows.write([], evaluate, undefined, UNORDERED);
   }
 
   async #remove({ space, state }: Index): Promise<void> {
@@ -456,11 +421,6 @@ export async function failBuild(
 
 function maintains({ maintained }: Catalog, index: Index): boolean {
   return maintained.some(({ space }) => space === index.space);
-}
-
-/** Notes that a build has done the documents up to this row. */
-function progressAt(index: Index, row: Uint8Array): Mutation {
-  return { type: "put", key: progressKey(index), value: keyOfRow(row) };
 }
 
 /** Whether an error says that documents cannot have their entries: at all, in one commit, or within a quota. */

@@ -316,7 +316,7 @@ export class IndexService {
     let task = this.#tasks.get(space);
     if (task === undefined) {
       const builder = new IndexBuilder(this.#upkeepOf(space), () => task!.wake());
-      task = new BackgroundTask(this.#rows.clock, async () => {
+      const step = async (): Promise<number | undefined> => {
         if (!builder.isGone) {
           const catalog = await this.#catalogs.current(space);
           if (catalog.indexes.every(({ state }) => state !== "building"))
@@ -330,7 +330,8 @@ export class IndexService {
           this.#expiry.forget(space);
         }
         return delayMs;
-      });
+      };
+      task = new BackgroundTask(this.#rows.clock, step, () => builder.abandonPass());
       this.#tasks.set(space, task);
     }
     task.wake();

@@ -1,8 +1,8 @@
-import { encodeValueKey } from "@kvs/codec";
+import { compareBytes, encodeValueKey } from "@kvs/codec";
 import { KvsError, type Random, createRandom, isKvsError, sleep } from "@kvs/env";
-import { type Store } from "@kvs/txn";
+import { BatchReader, type Store } from "@kvs/txn/internal";
 import { expect, test, vi } from "vitest";
-import { FIRST_SPACE, rowKey, rowRange, spaceOfRow } from "../../../src/rows/rows.ts";
+import { FIRST_SPACE, keyOfRow, rowKey, rowRange, spaceOfRow } from "../../../src/rows/rows.ts";
 import { progressKey } from "../../../src/indexes/index-rows.ts";
 import { collect, newStorage } from "../../fixture.ts";
 import {
@@ -17,6 +17,11 @@ function fill(things: Things, count: number): Promise<unknown> {
   return things.insertMany(
     Array.from({ length: count }, (_, _id) => ({ _id, u: _id, a: _id % 7 })),
   );
+}
+
+/** Runs have 10 documents, and batches 20 entries. The passes end after 10, 90 and 730 documents. */
+function withShortSlices(body: (opened: Opened) => Promise<void>, seed = 1): Promise<void> {
+  return withThings(newStorage(), body, seed, true);
 }
 
 /** One write of any kind, to few documents and keys, so that writers meet. */
@@ -154,9 +159,9 @@ test("dropping an index cancels its build, and frees all its rows", () =>
   ));
 
 test("a document that the build has not reached gives up no key of another", () =>
-  withThings(newStorage(), async (opened) => {
+  withShortSlices(async (opened) => {
     const { things, store } = opened;
-    await fill(things, 3500);
+    await fill(things, 350);
     await things.insertMany([
       { _id: "twin", u: 0 },
       { _id: "unfit", u: Array.from({ length: 100_001 }, () => 0) },
@@ -217,7 +222,7 @@ test("a dropped index is freed while a build cannot go on", () =>
     await fill(things, 10);
     await things.createIndex("a");
     await using holder = await database.begin();
-    await holder.collection<object, number>("things").update(0, {});
+    afterReading(store, () => holder.collection<object, number>("things").update(0, { u: -1 }));
     things.createIndex("u", { unique: true }).catch(() => undefined);
     while ((await things.indexes()).length < 3) await sleep(clock, 1);
 
@@ -286,13 +291,13 @@ test("a transaction that wrote before an index was created does not commit", () 
   }));
 
 test("a build waits for a transaction that has changed a document of its slice", () =>
-  withThings(newStorage(), async (opened) => {
+  withShortSlices(async (opened) => {
     const { things, database, store, environment } = opened;
-    await fill(things, 2100);
+    await fill(things, 210);
     const { built } = await beginBuild(opened, { unique: true });
     const tx = await database.begin("read-committed");
 
-    await tx.collection<object, number>("things").update(2099, { u: "moved" });
+    await tx.collection<object, number>("things").update(209, { u: "moved" });
     await sleep(environment.clock, 1000);
     await tx.commit();
     await built;
@@ -437,3 +442,244 @@ test("a document that does not fit fails a run, whichever documents surround it"
 
     await expect(built).rejects.toMatchObject({ code: "INDEX_BAD_DOCUMENT" });
   }));
+
+/** The keys of the entries that are committed from now on, batch by batch. */
+function recordEntries({ store }: Opened): Uint8Array[][] {
+  const batches: Uint8Array[][] = [];
+  store.onBatch((batch) => {
+    const keys: Uint8Array[] = [];
+    for (const row = new BatchReader().reset(batch!); row.next();)
+      keys.push(batch!.slice(row.keyFrom, row.keyTo));
+    const entries = keys.filter((key) => spaceOfRow(key) > FIRST_SPACE && keyOfRow(key)[0] !== 0);
+    if (entries.length > 0) batches.push(entries);
+  });
+  return batches;
+}
+
+function countDescents(keys: readonly Uint8Array[]): number {
+  return keys.filter((key, at) => at > 0 && compareBytes(keys[at - 1]!, key) > 0).length;
+}
+
+function fillShuffled(things: Things, count: number): Promise<unknown> {
+  return things.insertMany(
+    Array.from({ length: count }, (_, _id) => ({ _id, u: (_id * 389) % 1009 })),
+  );
+}
+
+test.each([false, true])(
+  "a build of 70 runs sweeps over the index three times, unique: %s",
+  (unique) =>
+    withShortSlices(async (opened) => {
+      await fillShuffled(opened.things, 700);
+      const batches = recordEntries(opened);
+
+      await opened.things.createIndex("u", { unique });
+
+      expect([batches.flat().length, countDescents(batches.flat())]).toEqual([700, 2]);
+      await expectIndexesWhole(opened.store);
+    }),
+);
+
+test("a build ends on a disk that has no room for temporary files", () =>
+  withShortSlices(async ({ things, store }) => {
+    await fillShuffled(things, 400);
+    const full = new KvsError("DISK_FULL", "no room", { outcome: "none" });
+    const creating = vi.spyOn(store, "temporaryFile").mockRejectedValue(full);
+
+    await things.createIndex("u", { unique: true });
+
+    expect(creating).toHaveBeenCalled();
+    await expectIndexesWhole(store);
+  }));
+
+test.each<[string, (opened: Opened) => Promise<unknown>]>([
+  ["dropping the index", ({ things }) => things.dropIndex("u_1")],
+  ["dropping the collection", ({ things }) => things.drop()],
+  ["closing the engine", ({ engine }) => engine.close()],
+])("%s in the middle of a pass closes the temporary file", (_, end) =>
+  withShortSlices(async (opened) => {
+    const { things, store, environment } = opened;
+    await fillShuffled(things, 90);
+    const creating = vi.spyOn(store, "temporaryFile");
+    const batches = recordEntries(opened);
+    things.createIndex("u").catch(() => undefined);
+    while (batches.length < 2) await sleep(environment.clock, 1);
+    const closing = vi.spyOn(await creating.mock.results[0]!.value, "close");
+
+    await end(opened);
+    await sleep(environment.clock, 100);
+
+    expect(batches.length).toBeLessThan(5);
+    expect(closing).toHaveBeenCalledOnce();
+  }),
+);
+
+const CASELESS = { collation: { locale: "en", strength: 2 } } as const;
+
+test.each([
+  { place: "one run", ids: [2, 7], values: [5000, 5000] },
+  { place: "two runs of a pass", ids: [15, 85], values: [5000, 5000n] },
+  { place: "two batches of a pass", ids: [15, 85], values: [29.5, 29.5] },
+  { place: "two passes", ids: [2, 650], values: [300.5, 300.5] },
+  { place: "arrays", ids: [15, 85], values: [[-1, 5000], [5000]] },
+  { place: "missing fields", ids: [15, 200], values: [undefined, null] },
+  { place: "a collation", ids: [15, 85], values: ["a", "A"], options: CASELESS },
+  { place: "keys that are cut", ids: [15, 85], values: ["x".repeat(900), "x".repeat(900)] },
+])("a unique build fails for a duplicate in $place", ({ ids, values, options }) =>
+  withShortSlices(async ({ things }) => {
+    await fill(things, 700);
+    for (const [at, _id] of ids.entries()) await things.update(_id, { u: values[at] });
+
+    const built = things.createIndex("u", { unique: true, ...options });
+
+    await expect(built).rejects.toMatchObject({ code: "DUPLICATE_KEY" });
+  }),
+);
+
+test("a unique build finds a duplicate among many entries of an earlier pass", () =>
+  withShortSlices(async ({ things }) => {
+    await fill(things, 730);
+    await things.insertMany([-1, 400.5, 600, 800].map((u) => ({ _id: `${u}`, u })));
+
+    const built = things.createIndex("u", { unique: true });
+
+    await expect(built).rejects.toMatchObject({ details: { key: "{u: 600}" } });
+  }));
+
+test.each<[string, object, unknown]>([
+  ["a sparse index", { sparse: true }, undefined],
+  ["a partial index", { partialFilter: { u: { $gte: 0 } } }, -1],
+])("a unique build of %s accepts omitted twins, and a key twice in one array", (_, options, u) =>
+  withShortSlices(async ({ things, store }) => {
+    await fill(things, 100);
+    for (const _id of [3, 4, 50]) await things.update(_id, { u });
+    await things.update(60, { u: [60, 60, 60.5, 60] });
+
+    await things.createIndex("u", { unique: true, ...options });
+
+    await expectIndexesWhole(store);
+  }),
+);
+
+test.each<[string, (things: Things) => Promise<unknown>]>([
+  ["removed", (things) => things.delete(0)],
+  ["changed", (things) => things.update(9, { u: "moved" })],
+])("a unique build does not fail for a twin that is %s after it was read", (_, write) =>
+  withThings(newStorage(), async ({ things, store }) => {
+    await fill(things, 10);
+    await things.update(9, { u: 0 });
+    afterReading(store, () => write(things));
+
+    await things.createIndex("u", { unique: true });
+
+    await expectIndexesWhole(store);
+  }),
+);
+
+test("a unique build fails for a twin that is inserted after the other was read", () =>
+  withThings(newStorage(), async ({ things, store }) => {
+    await fill(things, 10);
+    afterReading(store, () => things.insert({ _id: "twin", u: 3 }));
+
+    const built = things.createIndex("u", { unique: true });
+
+    await expect(built).rejects.toMatchObject({ code: "DUPLICATE_KEY" });
+  }));
+
+test.each([
+  ["pessimistic", "commit", "DUPLICATE_KEY", "done"],
+  ["pessimistic", "rollback", "done", "done"],
+  ["prepared", "commit", "DUPLICATE_KEY", "done"],
+  ["prepared", "rollback", "done", "done"],
+  ["optimistic", "commit", "done", "TXN_CONFLICT"],
+] as const)(
+  "a twin in a %s transaction that ends in a %s gives the build %s and the transaction %s",
+  (kind, end, ofBuild, ofTransaction) =>
+    withThings(newStorage(), async ({ things, database, store, environment: { clock } }) => {
+      await fill(things, 10);
+      const begun = Promise.withResolvers<() => Promise<unknown>>();
+      afterReading(store, async () => {
+        const mode = kind === "optimistic" ? kind : "pessimistic";
+        const tx = await database.begin({ mode });
+        await tx.collection("things").insert({ _id: "twin", u: 3 });
+        if (kind !== "prepared") return begun.resolve(() => tx[end]());
+        await tx.prepare("g");
+        return begun.resolve(() => database[`${end}Prepared`]("g"));
+      });
+      const building = outcomeOf(things.createIndex("u", { unique: true }));
+      const finish = await begun.promise;
+      await sleep(clock, kind === "prepared" ? 12_000 : 100); // beyond the timeout of a lock
+
+      const ended = await outcomeOf(finish());
+
+      expect([await building, ended]).toEqual([ofBuild, ofTransaction]);
+      await expectIndexesWhole(store);
+    }),
+);
+
+function outcomeOf(work: Promise<unknown>): Promise<string> {
+  return work.then(
+    () => "done",
+    (error: KvsError) => error.code,
+  );
+}
+
+test("a unique build does not index the old key of a twin that a transaction has moved", () =>
+  withShortSlices(async (opened) => {
+    const { things, database, store, environment } = opened;
+    const { clock } = environment;
+    const { transactions } = opened.engine;
+    await fill(things, 700);
+    await things.update(80, { u: 0 });
+    const moved = Promise.withResolvers<() => Promise<unknown>>();
+    const createFile = store.temporaryFile.bind(store);
+    vi.spyOn(store, "temporaryFile").mockImplementationOnce(async () => {
+      // Like a transaction of MongoDB's driver, it locks no key that it only reads.
+      const begin = transactions.begin.bind(transactions);
+      vi.spyOn(transactions, "begin").mockImplementationOnce((options) =>
+        begin({ ...(options as object), locksOnlyChanges: true }),
+      );
+      const tx = await database.begin("snapshot");
+      await tx.collection<object, number>("things").get(80);
+      await tx.collection<object, number>("things").update(80, { u: "moved" });
+      const deleting = things.delete(0);
+      await sleep(clock, 50);
+      moved.resolve(() => Promise.all([tx.commit(), deleting]));
+      return createFile();
+    });
+    const batches = recordEntries(opened);
+    const built = things.createIndex("u", { unique: true });
+    const commit = await moved.promise;
+    while (batches.flat().length < 50) await sleep(clock, 1);
+
+    await commit();
+    await built;
+
+    await expectIndexesWhole(store);
+  }));
+
+test.each([1, 2, 3, 4])(
+  "a unique build succeeds while documents pass keys around, seed %i",
+  (seed) =>
+    withShortSlices(async ({ things, database, store }) => {
+      await fill(things, 300);
+      const random = createRandom(seed);
+      const state = { isDone: false };
+      const swap = async (into: Things): Promise<void> => {
+        const ids = [random.below(150), 150 + random.below(150)];
+        const [left, right] = [await into.get(ids[0]), await into.get(ids[1])];
+        await into.update(ids[0], { u: `spare ${ids[0]}` });
+        await into.update(ids[1], { u: left!["u"] });
+        await into.update(ids[0], { u: right!["u"] });
+      };
+      const writers = (["optimistic", "pessimistic", "optimistic"] as const).map(async (mode) => {
+        while (!state.isDone)
+          await database.transaction((tx) => swap(tx.collection("things")), { mode });
+      });
+
+      await things.createIndex("u", { unique: true }).finally(() => (state.isDone = true));
+      await Promise.all(writers);
+
+      await expectIndexesWhole(store);
+    }, seed),
+);

@@ -2,6 +2,7 @@
 import { type Workload } from "../cluster/workload.ts";
 import { ChangingIndexes } from "../documents/workloads/changing-indexes.ts";
 import { ExpiringDocuments } from "../documents/workloads/expiring-documents.ts";
+import { UniqueBuilds } from "../documents/workloads/unique-builds.ts";
 import { RacedSeats } from "../documents/workloads/raced-seats.ts";
 import { SharedPoints } from "../documents/workloads/shared-points.ts";
 import { SharedTallies } from "../documents/workloads/shared-tallies.ts";
@@ -65,6 +66,7 @@ export const FOCUSES: Readonly<Record<FocusName, Focus>> = {
       new RacedSeats(),
       new ExpiringDocuments(),
       new ChangingIndexes(),
+      new UniqueBuilds(),
     ],
   },
   search: {

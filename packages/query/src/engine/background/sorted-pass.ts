@@ -1,0 +1,345 @@
+/**
+ * One pass of an index build: it reads many consecutive documents without locks, and commits their
+ * entries in key order, so that they fill leaf after leaf.
+ *
+ *   read a run → sort it → spill it ─▶ merge → commit batches → redo → record the progress
+ *        ▲                    │
+ *        └────────────────────┘        A pass of one run spills and merges nothing.
+ *
+ * 1. A pass commits only entries that are certainly right, and never fails a build. In any doubt it
+ *    leaves the document out, and later *redoes* it: it has the document locked, read again and
+ *    indexed like one that is inserted. Only that finds a duplicate key or an unfit document.
+ * 2. A document that was written since the pass began is left out. Its writer has maintained only
+ *    the entries that it changed, so the document is redone too.
+ * 3. An entry of a plain index belongs to one document, and needs no lock. Its batch is proposed in
+ *    the turn that checks rule 2.
+ * 4. Any writer may want a key of a unique index. So a batch locks its keys, then checks rule 2,
+ *    and then looks for these keys in the index. It leaves out the document of a key that is locked
+ *    by somebody else, that the index has with another value, or that precedes it in the batch.
+ * 5. Progress is recorded at the end. After a crash the pass is repeated. Writers have kept the
+ *    entries that it has left right.
+ */
+import { compareBytes, compareRanges } from "@kvs/codec/internal";
+import { assert, isKvsError } from "@kvs/env/internal";
+import {
+  type Evaluation,
+  type KeyInterval,
+  type Mutation,
+  RowBytes,
+  UNORDERED,
+  encodePuts,
+} from "@kvs/txn/internal";
+import { type Catalog } from "../../indexes/catalog.ts";
+import { EntryRun, type SortedEntries } from "../../indexes/entry-run.ts";
+import type { Index } from "../../indexes/index-kind.ts";
+import { type IndexEntry, progressAt, rowKeyOfEntry } from "../../indexes/index-rows.ts";
+import { SpilledRuns } from "../../indexes/spilled-runs.ts";
+import { behindKey } from "../../plans/range-reader.ts";
+import { type RowStore } from "../../rows/row-store.ts";
+import { DoubtfulDocuments } from "./doubtful-documents.ts";
+
+/** The documents that one step reads. Drops and closing the database wait for a step. */
+const STEP_BYTES: number = 16 << 20;
+/** A batch has so many times the rows of a slice. Other writes wait while it is applied. */
+const BATCH_TIMES = 4;
+/** The keys and values of one batch, at most. */
+const BATCH_BYTES: number = 1 << 20;
+/** After so many entries of the index, a search for keys seeks its next key. */
+const SEARCH_ENTRIES = 128;
+const NOTHING = new Uint8Array(0);
+
+/** What a slice or a pass has come to. */
+export type BuildOutcome = "advanced" | "at-end" | "failed";
+
+export interface SortedPassOptions {
+  readonly rows: RowStore;
+  readonly index: Index;
+  /** The space of the collection, and the rows in it that the build has not done. */
+  readonly space: number;
+  readonly rest: KeyInterval;
+  readonly runsMax: number;
+  readonly runDocumentsMax: number;
+  readonly sliceRows: number;
+  /** The collection's catalog, or `undefined` if the index was dropped. */
+  readonly catalog: () => Promise<Catalog | undefined>;
+  /** See `UpkeepDependencies`. */
+  readonly requireRoom: () => Promise<void> | undefined;
+  /** Indexes the first of these documents under their locks, and returns how many. */
+  readonly redo: (keys: Uint8Array[]) => Promise<number>;
+}
+
+/** Yields where other background work may run. `return` ends the pass, and frees what it holds. */
+export type PassSteps<T> = AsyncGenerator<void, T, undefined>;
+
+export class SortedPass {
+  readonly #options: SortedPassOptions;
+  readonly #doubtful: DoubtfulDocuments;
+  #run: EntryRun | undefined;
+  #spilled: SpilledRuns | undefined;
+  /** The row key of the last document that was read. */
+  #lastRead: Uint8Array | undefined;
+  #isAtEnd = false;
+  /** Whether a document that is left out will probably fail the build, so it is redone at once. */
+  #expectsFailure = false;
+
+  private constructor(options: SortedPassOptions) {
+    this.#options = options;
+    this.#doubtful = new DoubtfulDocuments(options.rows, options.rest);
+  }
+
+  /**
+   * Runs a pass. It has "failed" if the index is dropped, if the pass loses track of other writes,
+   * or if it cannot spill.
+   *
+   * @throws {KvsError} The errors of reading, of commits, of `requireRoom` and of `redo`.
+   */
+  static async *steps(options: SortedPassOptions): PassSteps<BuildOutcome> {
+    const pass = new SortedPass(options);
+    try {
+      if (!(yield* pass.#read()) || !(yield* pass.#write())) return "failed";
+      return yield* pass.#finish();
+    } finally {
+      pass.#doubtful.close();
+      pass.#run?.release();
+      await pass.#spilled?.close();
+    }
+  }
+
+  async *#read(): PassSteps<boolean> {
+    const { rows, index, runsMax, runDocumentsMax } = this.#options;
+    for (let count = 1; ; count++) {
+      const run = (this.#run = new EntryRun(rows, index, runDocumentsMax));
+      while (await this.#readStep(run)) yield;
+      if (this.#doubtful.isLost) return false;
+      await this.#writeFlags(run.flagKeys());
+      if (run.unfit !== undefined) {
+        this.#doubtful.leaveOut(run.unfit);
+        yield* this.#redo();
+      }
+      await run.sortEntries(rows.budget);
+      const isLast = this.#isAtEnd || this.#doubtful.areMany || count === runsMax;
+      if (isLast && count === 1) return true;
+      if (!(await this.#trySpill(run, isLast))) return false;
+      if (isLast) return true;
+      yield;
+    }
+  }
+
+  /** Adds the next documents to a run. Returns whether the run is to get more. */
+  async #readStep(run: EntryRun): Promise<boolean> {
+    const { rows, rest } = this.#options;
+    const gte = this.#lastRead === undefined ? rest.gte : behindKey(this.#lastRead);
+    const row = new RowBytes();
+    let bytes = 0;
+    for await (const batch of rows.scan({ gte, lt: rest.lt, isLent: true })) {
+      let at = 0;
+      for (; at < batch.count && run.hasRoom(); at++) {
+        const adding = run.add(batch.point(at, row));
+        bytes += row.length;
+        if (adding === undefined) continue;
+        await adding;
+        if (at % 32 === 31) await rows.budget.wait();
+      }
+      if (at > 0) this.#lastRead = batch.key(at - 1).slice();
+      await rows.budget.wait();
+      await this.#doubtful.catchUp();
+      if (at < batch.count || this.#doubtful.areMany || this.#doubtful.isLost) return false;
+      if (bytes > STEP_BYTES) return true;
+    }
+    this.#isAtEnd = true;
+    return false;
+  }
+
+  /** A disk without room for the temporary file may still have room for the index. */
+  async #trySpill(run: EntryRun, isLast: boolean): Promise<boolean> {
+    const { sortSpace, budget } = this.#options.rows;
+    if (sortSpace.temporaryFile === undefined) return false;
+    try {
+      this.#spilled ??= new SpilledRuns(await sortSpace.temporaryFile(), sortSpace);
+      await this.#spilled.add(run, budget);
+      if (isLast) await this.#spilled.complete();
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return false;
+    }
+    run.release();
+    this.#run = undefined;
+    return true;
+  }
+
+  async *#write(): PassSteps<boolean> {
+    const { rows, index, sliceRows, requireRoom } = this.#options;
+    if (this.#lastRead === undefined) return true;
+    this.#doubtful.ignoreFrom(behindKey(this.#lastRead));
+    const size = { entries: BATCH_TIMES * sliceRows, bytes: BATCH_BYTES };
+    for await (const piece of (this.#spilled ?? this.#run!).pieces(size)) {
+      await requireRoom();
+      await rows.budget.wait();
+      if (!(await (index.isUnique ? this.#writeUnique(piece) : this.#writePlain(piece))))
+        return false;
+      if (this.#expectsFailure) yield* this.#redo();
+      yield;
+    }
+    return true;
+  }
+
+  /** Rule 3. */
+  async #writePlain(piece: SortedEntries): Promise<boolean> {
+    for (;;) {
+      await this.#doubtful.catchUp();
+      const catalog = await this.#options.catalog();
+      if (catalog === undefined || this.#doubtful.isLost) return false;
+      if (!catalog.isCurrent || !this.#doubtful.tryCatchUp()) continue;
+      const bounds = this.#select(piece);
+      if (bounds.length === 0) return true;
+      await this.#options.rows.transactions.writeUnlocked((writer) => {
+        assert(catalog.isCurrent, "an unlocked batch follows the current catalog");
+        assert(!this.#doubtful.isLost, "an unlocked batch knows which documents have changed");
+        encodePuts(writer, piece.bytes, bounds);
+      });
+      return true;
+    }
+  }
+
+  /** Rule 4. Waiting for a lock would stall the writers of all other keys of the batch. */
+  async #writeUnique(piece: SortedEntries): Promise<boolean> {
+    const { rows } = this.#options;
+    const bounds = this.#select(piece);
+    const free: Put[] = [];
+    for (let at = 0; at < bounds.length; at += 3) {
+      const entry = putAt(piece.bytes, bounds, at);
+      if (rows.transactions.isLocked(entry.key)) this.#leaveOut(entry);
+      else free.push(entry);
+    }
+    let isWritten = false;
+    const evaluate = async (): Promise<Evaluation> => {
+      await this.#doubtful.catchUp();
+      const catalog = await this.#options.catalog();
+      // The watch is also lost while a write is in doubt, whose rows a scan would not see.
+      isWritten = catalog !== undefined && !this.#doubtful.isLost;
+      if (catalog === undefined || !isWritten) return [];
+      const unchanged = free.filter((entry) => !this.#skips(entry));
+      return { catalog, mutations: await this.#withoutStored(unchanged), history: () => [] };
+    };
+    const keys = free.map(({ key }) => key);
+    await rows.write(keys, evaluate, undefined, UNORDERED);
+    return isWritten;
+  }
+
+  /** The bounds of the entries that rule 2 admits, each key once. */
+  #select({ bytes, bounds }: SortedEntries): number[] {
+    const kept: number[] = [];
+    for (let at = 0; at < bounds.length; at += 3) {
+      if (!this.#doubtful.isEmpty && this.#skips(putAt(bytes, bounds, at))) continue;
+      const from = bounds[at]!;
+      const to = bounds[at + 1]!;
+      const last = kept.length - 3;
+      if (last >= 0 && compareRanges(bytes, kept[last]!, kept[last + 1]!, bytes, from, to) === 0) {
+        const entry = putAt(bytes, bounds, at);
+        if (compareBytes(this.#rowOf(putAt(bytes, kept, last)), this.#rowOf(entry)) !== 0) {
+          this.#leaveOutClash(entry);
+          continue;
+        }
+        kept.length = last; // a document may give the same entry twice, and the later one counts
+      }
+      kept.push(from, to, bounds[at + 2]!);
+    }
+    return kept;
+  }
+
+  /** The entries whose keys the index lacks. Their keys ascend, and are locked. */
+  async #withoutStored(entries: readonly Put[]): Promise<Put[]> {
+    const { rows } = this.#options;
+    const absent: Put[] = [];
+    const row = new RowBytes();
+    let next = 0;
+    while (next < entries.length) {
+      const range = { gte: entries[next]!.key, lte: entries.at(-1)!.key, limit: SEARCH_ENTRIES };
+      let count = 0;
+      for await (const batch of rows.scan({ ...range, isLent: true, holdsLocks: true })) {
+        count += batch.count;
+        for (let at = 0; at < batch.count; at++) {
+          batch.point(at, row);
+          while (compareWithRow(entries[next]!.key, row) < 0) absent.push(entries[next++]!);
+          if (compareWithRow(entries[next]!.key, row) > 0) continue;
+          const entry = entries[next++]!;
+          if (compareBytes(entry.value, batch.value(at)) !== 0) this.#leaveOutClash(entry);
+        }
+      }
+      if (count < SEARCH_ENTRIES) break;
+      await rows.budget.wait();
+    }
+    return absent.concat(entries.slice(next));
+  }
+
+  #skips(entry: IndexEntry): boolean {
+    return !this.#doubtful.isEmpty && this.#doubtful.leaveOutIfDoubtful(this.#rowOf(entry));
+  }
+
+  #leaveOut(entry: IndexEntry): void {
+    this.#doubtful.leaveOut(this.#rowOf(entry));
+  }
+
+  #leaveOutClash(entry: IndexEntry): void {
+    this.#leaveOut(entry);
+    this.#expectsFailure = true;
+  }
+
+  #rowOf(entry: IndexEntry): Uint8Array {
+    return rowKeyOfEntry(this.#options.space, entry);
+  }
+
+  async *#finish(): PassSteps<BuildOutcome> {
+    this.#doubtful.stopWatching();
+    yield* this.#redo();
+    if (this.#lastRead !== undefined)
+      await this.#writeRows([progressAt(this.#options.index, this.#lastRead)]);
+    return this.#isAtEnd ? "at-end" : "advanced";
+  }
+
+  /** Rule 1. A transaction that keeps a document locked delays the pass, but does not waste it. */
+  async *#redo(): PassSteps<void> {
+    const { sliceRows, redo } = this.#options;
+    this.#expectsFailure = false;
+    for (;;) {
+      const keys = this.#doubtful.nextToRedo(sliceRows);
+      if (keys.length === 0) return;
+      try {
+        this.#doubtful.noteRedone(await redo(keys));
+      } catch (error) {
+        if (!isKvsError(error, "TXN_LOCK_TIMEOUT")) throw error;
+      }
+      yield;
+    }
+  }
+
+  async #writeFlags(keys: readonly Uint8Array[]): Promise<void> {
+    const { sliceRows } = this.#options;
+    for (let at = 0; at < keys.length; at += sliceRows) {
+      const some = keys.slice(at, at + sliceRows);
+      await this.#writeRows(some.map((key) => ({ type: "put", key, value: NOTHING })));
+    }
+  }
+
+  /** Writes rows of the index that are no entries, unless it is dropped. */
+  async #writeRows(mutations: readonly Mutation[]): Promise<void> {
+    const evaluate = async (): Promise<Evaluation> => {
+      const catalog = await this.#options.catalog();
+      return catalog === undefined ? [] : { catalog, mutations };
+    };
+    await this.#options.rows.write([], evaluate, undefined, UNORDERED);
+  }
+}
+
+interface Put extends IndexEntry {
+  readonly type: "put";
+}
+
+function putAt(bytes: Uint8Array, bounds: readonly number[], at: number): Put {
+  const key = bytes.subarray(bounds[at], bounds[at + 1]);
+  return { type: "put", key, value: bytes.subarray(bounds[at + 1], bounds[at + 2]) };
+}
+
+function compareWithRow(key: Uint8Array, row: RowBytes): number {
+  return compareRanges(key, 0, key.length, row.key, row.keyFrom, row.keyTo);
+}
