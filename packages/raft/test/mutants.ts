@@ -585,4 +585,20 @@ export const mutants = [
         "a follower lags under load, and has applied everything two ticks later",
     },
   },
+  {
+    id: "raft.snapshot-window-ignores-delay",
+    breaks: "the chunks of a snapshot queue for seconds on a slow link, in front of heartbeats",
+    file: "packages/raft/src/core/snapshot-window.ts",
+    find: "Math.min(chunks, 2 * inflightChunks, limit)",
+    replace: "Math.min(2 * inflightChunks, limit)",
+    tests: { "packages/raft/test/snapshot-window.slow.test.ts": "a snapshot fills a link of" },
+  },
+  {
+    id: "raft.snapshot-never-resent",
+    breaks: "the leader does not go back to the offset of a peer that has lost chunks",
+    file: "packages/raft/src/core/snapshot.ts",
+    find: "} else window.restartAt(response.offset);",
+    replace: "}",
+    tests: { "packages/raft/test/snapshot-window.slow.test.ts": "a snapshot arrives whole" },
+  },
 ];

@@ -77,6 +77,11 @@ export class FailureDetector extends ManyFields {
     this.timeoutTicks = settings.electionTicksMin;
   }
 
+  /** The current time in ticks, including the stalls of this process. */
+  get nowTick(): number {
+    return this.#nowTick;
+  }
+
   /** How far the timeout is above its setting. */
   get raisedTicks(): number {
     return this.timeoutTicks - this.#settings.electionTicksMin;

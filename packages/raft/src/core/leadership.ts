@@ -9,6 +9,7 @@ import { type LogIndex, type NodeId } from "./ids.ts";
 import type { SnapshotMetadata } from "./message.ts";
 import { VoterSet } from "./quorum.ts";
 import type { RaftState } from "./raft-state.ts";
+import type { SnapshotWindow } from "./snapshot-window.ts";
 
 /**
  * How often in a tick a leader serves a learner. Were each turn's entries sent to each of 97 learners, it would spend
@@ -330,10 +331,11 @@ export class Progress {
 /** A snapshot on its way to a peer. */
 export interface SnapshotTransfer {
   readonly snapshot: SnapshotMetadata;
-  /** What the peer is known to have; -1 before its first answer. */
-  ackedBytes: number;
-  /** Whether the driver was asked for the chunk at `ackedBytes`. */
-  isChunkWanted: boolean;
+  readonly window: SnapshotWindow;
+  /** Whether the leader has asked the peer for its offset, and has had no useful response since. */
+  isAsking: boolean;
+  /** How many bytes the driver is reading at `window.sentBytes`, or 0 if it reads none. */
+  wantedBytes: number;
   /** How often the last chunk was sent: then the peer had all of it, or the chunk was lost. */
   wholeCount: number;
   /** Ticks since the peer last answered. */

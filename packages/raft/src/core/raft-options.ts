@@ -35,9 +35,9 @@ export interface RaftSettings {
   readonly checkQuorum: boolean;
   /** The maximum size of the entries in one message. A message can always hold one entry. */
   readonly messageMaxBytes: number;
-  /** The maximum number of append messages that may be in flight to one peer. */
+  /** The maximum number of append messages, or of snapshot chunks, in flight to one peer. */
   readonly inflightMessagesMax: number;
-  /** The maximum size of the entries in flight to one peer. */
+  /** The maximum size of the entries, or of the snapshot chunks, in flight to one peer. */
   readonly inflightMaxBytes: number;
   /** The maximum size of one proposal. */
   readonly proposalMaxBytes: number;
@@ -55,7 +55,7 @@ export interface RaftSettings {
   readonly cacheMaxBytes: number;
   /** The size of one chunk of a snapshot. */
   readonly snapshotChunkBytes: number;
-  /** Resends a snapshot's chunk after the peer has been silent for this many ticks. */
+  /** Resends a snapshot's chunks after the peer has been silent for a round trip and these ticks. */
   readonly snapshotRetryTicks: number;
   /**
    * How many ticks a write may take before the disk is considered hung. One extra tick is allowed
@@ -108,7 +108,7 @@ export const DEFAULT_SETTINGS: RaftSettings = {
   uncommittedMaxBytes: 128 * 1024 * 1024,
   applyMaxBytes: 8 * 1024 * 1024,
   cacheMaxBytes: 16 * 1024 * 1024,
-  snapshotChunkBytes: 256 * 1024,
+  snapshotChunkBytes: 128 * 1024,
   snapshotRetryTicks: 30,
   diskStallTicks: 100,
   quietAfterTicks: 0,

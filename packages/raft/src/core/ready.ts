@@ -42,7 +42,7 @@ export interface ReceivedChunk {
   readonly data: Uint8Array;
 }
 
-/** A snapshot chunk that the driver must read and send. */
+/** A part of a snapshot that the driver must read. The core may send it as several messages. */
 export interface WantedChunk {
   readonly to: NodeId;
   readonly snapshot: SnapshotMetadata;

@@ -4,13 +4,15 @@
  *   leader                                   peer
  *     │── snapshot-request, no data ──────────▶│  how much have you?
  *     │◀─────────────── snapshot-response(offset)
- *     │── snapshot-request(offset, data) ─────▶│  durable, then
+ *     │── snapshot-request(offset, data) ─────▶│  writes the chunk,
+ *     │── snapshot-request(offset', data) ────▶│  if it is the next one
  *     │◀─────────── snapshot-response(offset') │
  *     │                 …                      │  all there: installs
  *     │◀───────────────────── append-response(match = snapshot.index)
  *
- * 1. One chunk is on its way at a time. After a lost chunk, or under a new leader with the same snapshot, the
- *    transfer resumes where the peer stands.
+ * 1. Chunks are sent in order, within a window (snapshot-window.ts). The peer drops a chunk that is
+ *    not the next one, and does not respond. After a silence, the leader asks again and continues
+ *    at the peer's offset. So does a new leader with the same snapshot.
  * 2. While a peer is sent a snapshot, and until it has caught up behind it, the log keeps what follows (`compactLog`).
  * 3. A snapshot replaces nothing that the peer has committed, and no entry that it has acknowledged behind it.
  * 4. A witness holds no state: it is sent members and position, and no data. It is sent no further than what all
@@ -20,16 +22,21 @@ import { assert } from "@kvs/env/internal";
 
 import { isWitness } from "./configuration.ts";
 import { type LogIndex, NOBODY, type NodeId } from "./ids.ts";
-import { leadershipOf, type Progress } from "./leadership.ts";
+import { leadershipOf, type Progress, type SnapshotTransfer } from "./leadership.ts";
 import { type SnapshotMetadata, type SnapshotRequest, type SnapshotResponse } from "./message.ts";
 import { type IncomingSnapshot, type RaftState } from "./raft-state.ts";
 import { trace } from "./raft-trace.ts";
 import { sendAcknowledgement, sendAfterPersist, sendNow } from "./ready.ts";
+import { SnapshotWindow } from "./snapshot-window.ts";
 
 const NO_DATA = new Uint8Array(0);
 
 /** A snapshot that was sent whole so often and is not installed is bad. Once or twice its last chunk may be lost. */
 const WHOLE_MAX = 3;
+/** The most chunks in one read. One read runs at a time, so that chunks are sent in order. */
+const READ_CHUNKS_MAX = 8;
+/** A silent peer is given up after this many times `snapshotRetryTicks`. */
+const RETRIES_MAX = 4;
 
 /* The leader. */
 
@@ -50,8 +57,9 @@ export function beginTransfer(state: RaftState, progress: Progress): void {
   }
   progress.transfer = {
     snapshot,
-    ackedBytes: -1,
-    isChunkWanted: false,
+    window: new SnapshotWindow(state.settings),
+    isAsking: true,
+    wantedBytes: 0,
     wholeCount: 0,
     silentTicks: 0,
   };
@@ -81,7 +89,7 @@ function sendOffer(state: RaftState, progress: Progress, snapshot: SnapshotMetad
   });
 }
 
-/** The peer said how much it has: asks the driver for the next chunk. */
+/** The peer said how much it has: asks the driver for the next chunks. */
 export function stepSnapshotResponse(state: RaftState, response: SnapshotResponse): void {
   const progress = leadershipOf(state).peers.get(response.from);
   if (progress === undefined) {
@@ -99,24 +107,31 @@ export function stepSnapshotResponse(state: RaftState, response: SnapshotRespons
     return;
   }
   transfer.silentTicks = 0;
-  if (response.offset === 0 && transfer.wholeCount >= WHOLE_MAX) {
+  const { window } = transfer;
+  const { sentBytes } = window;
+  if (response.offset > window.ackedBytes) window.acknowledge(response.offset);
+  else if (!transfer.isAsking) return; // repeated, or overtaken by a later response
+  else if (response.offset === 0 && transfer.wholeCount >= WHOLE_MAX) {
     // It had all of it and has nothing: it found the snapshot bad, and would again.
     onSnapshotLost(state, response.index);
     return;
-  }
-  if (transfer.isChunkWanted && response.offset === transfer.ackedBytes) return; // repeated
-  transfer.ackedBytes = response.offset;
-  transfer.isChunkWanted = false;
-  wantChunk(state, progress);
+  } else window.restartAt(response.offset);
+  if (transfer.isAsking || window.sentBytes !== sentBytes) transfer.wantedBytes = 0;
+  transfer.isAsking = false;
+  wantChunks(state, progress.id, transfer);
 }
 
-function wantChunk(state: RaftState, progress: Progress): void {
-  const transfer = progress.transfer!;
-  const { snapshot, ackedBytes } = transfer;
-  if (ackedBytes === snapshot.sizeBytes) return; // it is installing
-  transfer.isChunkWanted = true;
-  const length = Math.min(state.settings.snapshotChunkBytes, snapshot.sizeBytes - ackedBytes);
-  state.nextReady.wantedChunks.push({ to: progress.id, snapshot, offset: ackedBytes, length });
+/** Asks the driver to read the chunks that fit into the window, unless it is reading already. */
+function wantChunks(state: RaftState, to: NodeId, transfer: SnapshotTransfer): void {
+  const { snapshot, window } = transfer;
+  if (transfer.isAsking || transfer.wantedBytes > 0) return;
+  const offset = window.sentBytes;
+  const freeBytes =
+    Math.min(window.freeChunks, READ_CHUNKS_MAX) * state.settings.snapshotChunkBytes;
+  const length = Math.min(freeBytes, snapshot.sizeBytes - offset);
+  if (length === 0) return;
+  transfer.wantedBytes = length;
+  state.nextReady.wantedChunks.push({ to, snapshot, offset, length });
 }
 
 /** A chunk of the snapshot at `index`. */
@@ -126,24 +141,28 @@ export interface SnapshotChunk {
   readonly data: Uint8Array;
 }
 
-/** Sends a chunk that the driver read. One that is no longer wanted is dropped. */
+/** Sends what the driver has read, one chunk per message. Drops it if it is no longer wanted. */
 export function sendChunk(state: RaftState, to: NodeId, chunk: SnapshotChunk): void {
   const progress = state.leading?.peers.get(to);
   const transfer = progress?.transfer;
   if (transfer === undefined || transfer.snapshot.index !== chunk.index) return;
-  if (!transfer.isChunkWanted || transfer.ackedBytes !== chunk.offset) return;
-  const { snapshot } = transfer;
+  const { snapshot, window } = transfer;
+  if (transfer.wantedBytes === 0 || window.sentBytes !== chunk.offset) return;
   assert(chunk.data.length > 0, "a chunk of a snapshot has bytes");
-  const end = chunk.offset + chunk.data.length;
-  assert(end <= snapshot.sizeBytes, "a chunk ends with its snapshot");
-  if (end === snapshot.sizeBytes) transfer.wholeCount++;
-  sendNow(state, {
-    ...envelope(state, to),
-    snapshot,
-    offset: chunk.offset,
-    data: chunk.data,
-    checksum: state.checksum(chunk.data),
-  });
+  assert(chunk.offset + chunk.data.length <= snapshot.sizeBytes, "a chunk ends with its snapshot");
+  // A read from before a retry may be longer than the window is now.
+  const bytes = chunk.data.subarray(0, transfer.wantedBytes);
+  const { snapshotChunkBytes } = state.settings;
+  for (let at = 0; at < bytes.length; at += snapshotChunkBytes) {
+    const data = bytes.subarray(at, at + snapshotChunkBytes);
+    const offset = chunk.offset + at;
+    const checksum = state.checksum(data);
+    sendNow(state, { ...envelope(state, to), snapshot, offset, data, checksum });
+  }
+  window.add(bytes.length, state.detector.nowTick);
+  if (window.sentBytes === snapshot.sizeBytes) transfer.wholeCount++;
+  transfer.wantedBytes = 0;
+  wantChunks(state, to, transfer);
 }
 
 function envelope(state: RaftState, to: NodeId) {
@@ -151,7 +170,7 @@ function envelope(state: RaftState, to: NodeId) {
   return { type: "snapshot-request", group, from, to, term } as const;
 }
 
-/** Asks a silent peer again where it stands. */
+/** Resizes the window, and asks a silent peer again where it stands. */
 export function tickTransfer(state: RaftState, progress: Progress): void {
   const { transfer } = progress;
   if (transfer === undefined) {
@@ -159,13 +178,19 @@ export function tickTransfer(state: RaftState, progress: Progress): void {
     else state.nextReady.isSnapshotWanted = true;
     return;
   }
+  const { window } = transfer;
+  window.tick(state.detector.nowTick);
+  wantChunks(state, progress.id, transfer);
   transfer.silentTicks++;
-  if (transfer.silentTicks % state.settings.snapshotRetryTicks !== 0) return;
-  if (isSilent(progress) && transfer.silentTicks > 4 * state.settings.snapshotRetryTicks) {
+  const { snapshotRetryTicks } = state.settings;
+  const silentTicksMax = RETRIES_MAX * snapshotRetryTicks;
+  const retryTicks = snapshotRetryTicks + Math.min(window.roundTripTicks, silentTicksMax);
+  if (transfer.silentTicks % retryTicks !== 0) return;
+  if (isSilent(progress) && transfer.silentTicks > silentTicksMax) {
     waitForPeer(progress); // it is gone; the log need not wait for it
     return;
   }
-  transfer.isChunkWanted = false;
+  transfer.isAsking = true;
   sendOffer(state, progress, transfer.snapshot);
 }
 

@@ -149,22 +149,30 @@ export class PeerLink extends ManyFields {
       return;
     }
     while (this.#queue.length > 0 && !this.#isClogged && this.#long === undefined) {
-      let [count, bytes] = [0, 0];
-      while (count < this.#queue.length && bytes < FRAME_BYTES && this.#long === undefined) {
-        const message = this.#queue[count++]!;
-        const length = encodedBytesMax(message);
-        bytes += length;
-        if (length > LONG_MESSAGE_BYTES && this.#options.takesPieces()) {
-          this.#long = { message, pieces: encodePieces(message) };
-        }
-      }
-      const sent = this.#queue.slice(0, this.#long === undefined ? count : count - 1);
-      this.#queue = this.#queue.slice(count);
-      this.#queueBytes -= bytes;
-      this.#transmit(sent);
-      if (this.#long !== undefined) this.#overtakeFromQueue();
+      this.#sendFrame();
     }
     this.#schedulePiece();
+  }
+
+  /** Sends one frame from the front of the queue. */
+  #sendFrame(): void {
+    let [count, bytes] = [0, 0];
+    while (count < this.#queue.length && bytes < FRAME_BYTES && this.#long === undefined) {
+      const message = this.#queue[count++]!;
+      const length = encodedBytesMax(message);
+      bytes += length;
+      if (length > LONG_MESSAGE_BYTES && this.#options.takesPieces()) {
+        this.#long = { message, pieces: encodePieces(message) };
+      }
+      // A frame is delivered only when it is whole. On a slow link, one with many chunks would
+      // leave the peer without a message for longer than its election timeout.
+      if (message.type === "snapshot-request") break;
+    }
+    const sent = this.#queue.slice(0, this.#long === undefined ? count : count - 1);
+    this.#queue = this.#queue.slice(count);
+    this.#queueBytes -= bytes;
+    this.#transmit(sent);
+    if (this.#long !== undefined) this.#overtakeFromQueue();
   }
 
   #schedulePiece(): void {

@@ -95,7 +95,12 @@ export interface ReplicatedNodeOptions {
   readonly timing?: Partial<
     Pick<
       RaftSettings,
-      "electionTicksMin" | "electionTicksMax" | "heartbeatTicks" | "lease" | "uncommittedMaxBytes"
+      | "electionTicksMin"
+      | "electionTicksMax"
+      | "heartbeatTicks"
+      | "lease"
+      | "uncommittedMaxBytes"
+      | "snapshotChunkBytes"
     >
   >;
   /**

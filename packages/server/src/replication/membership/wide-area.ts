@@ -17,8 +17,6 @@ const SETTINGS: Partial<RaftSettings> = {
   // A leader sends one message in each turn. If only 64 could be in flight, writes would wait an extra round trip for a
   // free slot.
   inflightMessagesMax: 2048,
-  // One chunk travels in each round trip: 256 KiB would make 1.6 MB/s.
-  snapshotChunkBytes: 4 << 20,
   snapshotRetryTicks: 200,
 };
 

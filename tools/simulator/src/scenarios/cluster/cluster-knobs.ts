@@ -16,6 +16,8 @@ export interface ClusterKnobs {
   readonly plan: FaultPlan;
   readonly store: Omit<ReplicatedNodeOptions["store"], "path">;
   readonly raft: NonNullable<ReplicatedNodeOptions["raft"]>;
+  /** Small chunks make the small snapshots of a simulation fill a window. */
+  readonly snapshotChunkBytes: number;
   /** Nodes with leases for reads: mostly none or all, for they may be switched on one by one. */
   readonly leasers: readonly string[];
   /** How long anything may break. */
@@ -114,6 +116,7 @@ function drawUsualKnobs(random: Random): ClusterKnobs {
       snapshotEntries: pick(random, [5, 20, 100, 10_000]),
       keptEntries: pick(random, [0, 5, 50]),
     },
+    snapshotChunkBytes: pick(random.split("chunks"), [4 << 10, 16 << 10, 128 << 10]),
     safetyMs: pick(random, [2000, 4000, 8000]),
     registers: names("register-", 1 + random.below(4)),
     readShare: pick(random, [0.2, 0.5, 0.8]),

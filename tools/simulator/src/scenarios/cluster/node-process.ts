@@ -42,6 +42,7 @@ export async function runNode(
       ...(hasHistory && { historyMs: drawHistoryMs(world, knobs.focus !== "past") }),
     },
     timing: {
+      snapshotChunkBytes: knobs.snapshotChunkBytes,
       ...(knobs.leasers.includes(name) && { lease: LEASE }),
       ...(uncommittedMaxBytes !== undefined && { uncommittedMaxBytes }),
     },

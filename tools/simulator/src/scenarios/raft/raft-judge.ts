@@ -93,6 +93,8 @@ export class RaftJudge {
   /** The highest term that a node spoke of, and that of its earlier lives. */
   readonly #spoken = new Map<number, number>();
   readonly #spokenBefore = new Map<number, number>();
+  /** The offset in each node's latest response to a snapshot. */
+  readonly #imageOffsets = new Map<number, number>();
   /** The newest state that a node had durably. */
   readonly #durable = new Map<number, number>();
 
@@ -141,7 +143,14 @@ export class RaftJudge {
     this.#spoken.set(from, Math.max(term, this.#spoken.get(from) ?? 0));
     if (message.type === "vote-request") this.#onCandidate(from, term);
     if (message.type === "vote-response" && message.granted) this.#vote(from, term, message.to);
-    if (message.type === "snapshot-request" && message.offset > 0) this.probe("image-piece");
+    this.#probeSnapshot(message);
+  }
+
+  #probeSnapshot(message: Message): void {
+    if (message.type === "snapshot-response") this.#imageOffsets.set(message.from, message.offset);
+    if (message.type !== "snapshot-request" || message.offset === 0) return;
+    this.probe("image-piece");
+    if (message.offset > (this.#imageOffsets.get(message.to) ?? 0)) this.probe("image-window");
   }
 
   /** A replica is about to write to its log. */
