@@ -111,10 +111,13 @@ class FoundDocuments implements Batches<FoundDocument> {
   async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
     const items: FoundDocument[] = [];
     if (this.#isClosed) return { items, isEnd: true };
+    const { meter } = this.#execution;
+    const startMs = meter.timeMs;
     for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
       if (this.#used === this.#found.length) {
         // A reader in this process gets one step at a time, so that a loop which ends early has not waited for more.
         if (this.#decodes && items.length > 0) break;
+        if (meter.isStepOver(startMs, items.length)) break;
         const step = await this.#steps.next();
         this.#isDone = step.done === true;
         if (step.done === true) return { items, isEnd: true };

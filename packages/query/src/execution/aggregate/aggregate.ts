@@ -56,6 +56,7 @@ export class PipelineResults implements Batches<FoundDocument> {
 
   async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
     const items: FoundDocument[] = [];
+    const startMs = this.#run.meter.timeMs;
     this.#run.meter.start();
     try {
       for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
@@ -66,6 +67,7 @@ export class PipelineResults implements Batches<FoundDocument> {
         }
         // Return what is there, so that a caller that stops iterating early has not waited for a further batch.
         if (this.#decodes && items.length > 0) break;
+        if (this.#run.meter.isStepOver(startMs, items.length)) break;
         const step = await this.#steps.next();
         if (step.done === true) return { items, isEnd: true };
         [this.#found, this.#used] = [step.value, 0];
