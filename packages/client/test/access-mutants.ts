@@ -92,4 +92,14 @@ export const mutants = [
     replace: "",
     tests: { "packages/http/test/login.slow.test.ts": "does not name the document" },
   },
+  {
+    id: "access.reserve-for-everybody",
+    breaks: "any account that calls itself kvsctl can use up the connections of administrators",
+    file: "packages/server/src/limits/connection-slots.ts",
+    find: "if (!this.#isAdministrator(caller)) return false;",
+    replace: "",
+    tests: {
+      "packages/client/test/access/reserved-connections.slow.test.ts": "with accounts, only",
+    },
+  },
 ];

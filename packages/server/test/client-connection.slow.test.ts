@@ -252,7 +252,7 @@ test("ten thousand idle connections cost little, and others are served", async (
 
     const active = await peer();
     expect(await active.fields(RequestCode.PING)).toEqual([]);
-    const refused = await peer().catch((error: unknown) => String(error));
+    const refused = await (await peer({ hello: false })).hello();
     expect(refused).toContain("NET_REJECTED");
     expect((await server.health()).checks.network).toBe("warn");
   });

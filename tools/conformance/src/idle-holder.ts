@@ -4,7 +4,7 @@
  */
 import { type Socket, connect as connectTcp } from "node:net";
 import { decodeDocument, encodeDocument } from "@kvs/codec";
-import { type Connection, isKvsError } from "@kvs/env";
+import { type Connection, KvsError, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { PROTOCOL_VERSION, RequestCode, WIRE_PATH, helloDocument } from "@kvs/protocol/internal";
 import { type HolderOrder, type HolderReport, type IdleKind } from "./idle-order.ts";
@@ -102,7 +102,10 @@ async function openFramed(port: number, saysHello: boolean): Promise<void> {
       frame: (bytes) => {
         const [[id, status, code]] = decodeDocument(bytes) as [[number, number, string]];
         if (status !== 0) told = code;
-        if (id !== 0) resolve();
+        if (id === 0) return;
+        if (status === 0) return resolve();
+        open.delete(connection);
+        reject(new KvsError(code, "the server refused the hello", { outcome: "none" }));
       },
       closed: () => {
         if (open.delete(connection)) note(told);

@@ -62,12 +62,16 @@ test.skipIf(missingDescriptors !== undefined)(
     expect(bytes).toBeLessThan(BYTES_PER_CONNECTION_MAX);
 
     const beyond = await work.during(second.open(server.port, "silent", BEYOND));
-    expect(beyond).toMatchObject({ refused: BEYOND, reasons: { "NET_REJECTED 503": BEYOND } });
+    expect(beyond).toMatchObject({ refused: BEYOND, reasons: { NET_REJECTED: BEYOND } });
     await expect(connect(server.url("default"))).rejects.toMatchObject({
       code: "CONNECTION_FAILED",
       retryable: true,
       message: expect.stringContaining("has reached its connection limit") as string,
     });
+
+    const admin = await connect(server.url("default"), { name: "kvsctl" });
+    expect((await admin.operations().connections()).omittedCount).toBe(1);
+    await admin.close();
 
     await work.during(second.waitUntilOpen(HALF - ACTIVE));
     expect((await work.during(second.close())).open).toBe(0);

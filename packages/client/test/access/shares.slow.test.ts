@@ -292,5 +292,6 @@ test("an account has only its share of the connections, and all of them while it
     expect(await codeOf(connectRoot())).toBe("ok");
     await world.users.revokeApiKey("loud");
     await world.sleep(1000);
-    expect(await untilRefused(connectRoot)).toEqual([14, expect.any(String)]);
+    // Four of them are in the reserve of administrators.
+    expect(await untilRefused(connectRoot)).toEqual([14 + 4, expect.any(String)]);
   }));

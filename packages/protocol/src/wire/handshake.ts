@@ -82,6 +82,8 @@ export interface Welcome extends SiteState {
   readonly release?: string | undefined;
   /** Whether the database supports sessions, so that writes may be sent again. Default: false. */
   readonly hasSessions?: boolean;
+  /** The leader's host and port, if another node leads, so that this one would refuse a session. */
+  readonly leaderAddress?: string | undefined;
   /** Whether the server reads notes of which requests are traced. Default: false. */
   readonly takesTraces?: boolean;
   /** Whether the server knows AT_COMMIT, and the count of writes in a COMMIT. Clients refuse a server that does not. */
@@ -128,6 +130,7 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
     nodeId,
     ...(welcome.release === undefined ? {} : { release: welcome.release }),
     ...(hasSessions ? { hasSessions } : {}),
+    ...(welcome.leaderAddress === undefined ? {} : { leaderAddress: welcome.leaderAddress }),
     ...(welcome.takesTraces === true ? { takesTraces: true } : {}),
     ...transactionsDocument(welcome),
     ...(connectionId === undefined ? {} : { connectionId }),
@@ -251,6 +254,7 @@ const WELCOME = new MessageSchema<Welcome>("the response to HELLO", HANDSHAKE, {
   isStandby: ifKnown(z.literal(true)),
   isStandalone: ifKnown(z.literal(true)),
   clusterId: ifKnown(countSchema),
+  leaderAddress: ifKnown(z.string()),
   standbyNodes: ids,
   timelineStart: ifKnown(countSchema),
   challenge: z.optional(z.string()),

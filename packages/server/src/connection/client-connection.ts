@@ -57,6 +57,7 @@ import { type Access } from "../access/access.ts";
 import { type Caller, type Guard, guarded } from "../base/guard.ts";
 import { type ServerLimits } from "../base/server-limits.ts";
 import { type Admission } from "../limits/admission.ts";
+import { type ConnectionSlots } from "../limits/connection-slots.ts";
 import { type IdleCursors } from "../limits/idle-cursors.ts";
 import { type Limiter } from "../limits/limiter.ts";
 import { type Throttle } from "../limits/throttle.ts";
@@ -91,6 +92,8 @@ export interface ConnectionHost {
   readonly admission: Admission;
   /** Absent where callers have no limits. */
   readonly limiter?: Limiter;
+  /** Absent where connections are not limited. */
+  readonly slots?: ConnectionSlots;
   /** Absent where the memory of cursors is not counted. */
   readonly idleCursors?: IdleCursors | undefined;
   readonly operations: OperationRegistry;
@@ -119,6 +122,8 @@ export class ClientConnection extends ManyFields {
   readonly connectionId: string;
   readonly #host: ConnectionHost;
   readonly #connection: Connection;
+  /** `#connection` without compression, as `ConnectionSlots` knows it. */
+  readonly #accepted: Connection;
   readonly #outbox: Outbox;
   readonly #login: ConnectionLogin;
   readonly #connectedMs: number;
@@ -164,6 +169,7 @@ export class ClientConnection extends ManyFields {
     const connection = compression?.connection ?? accepted;
     this.#host = host;
     this.#connection = connection;
+    this.#accepted = accepted;
     this.connectionId = toHex(environment.random.fill(new Uint8Array(12)));
     this.#lastHeardMs = environment.clock.monotonicMs();
     this.#connectedMs = this.#lastHeardMs;
@@ -562,7 +568,7 @@ export class ClientConnection extends ManyFields {
     const hasSessions = offersSessions(replica, principal);
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
     const compression = this.#outbox.compression?.choose(hello.compression);
-    const site = siteOf(cluster.status());
+    const site = siteOf(cluster.status(), hasSessions);
     const agreed = {
       hasSessions,
       takesTraces,
@@ -592,10 +598,13 @@ export class ClientConnection extends ManyFields {
     return hash && `t-${toHex(hash.subarray(0, 8))}-`;
   }
 
-  /** @throws {KvsError} `RATE_LIMITED`. */
+  /** @throws {KvsError} `RATE_LIMITED`, and as `ConnectionSlots.admit`. */
   #enterLimits(caller: Caller, { repeatsInOrder }: Hello): Throttle | undefined {
     this.#repeatsInOrder = repeatsInOrder === true;
-    const throttle = this.#host.limiter?.enter(caller, this.#repeatsInOrder);
+    const { limiter, slots } = this.#host;
+    slots?.admit(this.#accepted, caller);
+    const reserve = (): boolean => slots?.reserve(this.#accepted, caller) === true;
+    const throttle = limiter?.enter(caller, this.#repeatsInOrder, reserve);
     this.#outbox.owner = throttle?.owner;
     return throttle;
   }
@@ -668,6 +677,7 @@ export class ClientConnection extends ManyFields {
   #closed(reason: CloseReason): void {
     this.#state = "closed";
     this.#login.close();
+    this.#host.slots?.release(this.#accepted);
     this.#inbox.clear();
     for (const reservation of this.#reservations.splice(0)) reservation.release();
     this.#memoryWaits.cancel();
@@ -701,10 +711,13 @@ function silenceError(what: string, ms: number): KvsError {
 }
 
 /** The welcome's facts about the node, so that no client mistakes a standby for the primary. */
-function siteOf(status: ClusterStatus): Partial<Welcome> {
+function siteOf(status: ClusterStatus, hasSessions: boolean): Partial<Welcome> {
   const { isStandby, timelineStart, members, clusterId, isStandalone } = status;
-  if (isStandby !== true) return { timelineStart, clusterId, isStandalone };
-  return { isStandby, timelineStart, standbyNodes: members.map(({ address }) => address) };
+  if (isStandby === true)
+    return { isStandby, timelineStart, standbyNodes: members.map(({ address }) => address) };
+  const isRedirected = hasSessions && status.role !== "leader";
+  const leader = isRedirected ? members.find(({ name }) => name === status.leaderName) : undefined;
+  return { timelineStart, clusterId, isStandalone, leaderAddress: leader?.address };
 }
 
 /** A visitor may not open a session, and its client would retry that until the write times out. */

@@ -105,10 +105,12 @@ export class Limiter extends ManyFields {
   /**
    * Counts a connection until it is over. Returns its throttle; `undefined` if no limit can ever apply to it.
    *
+   * @param reserve Called for a connection beyond its owner's share. Returns whether the connection
+   *   has one of the slots that are reserved for administrators, which belong to no share.
    * @throws {KvsError} `RATE_LIMITED` if its caller, its address or its tenant has all the connections that it may, by a
    *   limit or by its share, or if it has just been evicted.
    */
-  enter(caller: Caller, repeatsInOrder: boolean): Throttle | undefined {
+  enter(caller: Caller, repeatsInOrder: boolean, reserve?: () => boolean): Throttle | undefined {
     const { principal } = caller;
     if (principal.type === "node" || principal.method === "join") return undefined;
     this.#eviction?.requireAdmitted(principal, this.#refusals);
@@ -129,7 +131,7 @@ export class Limiter extends ManyFields {
       isRuled: this.#isRuled(principal),
       owner: this.#owners?.hold(caller),
     });
-    this.#takePlace(caller, throttle.owner?.name, shares);
+    this.#takePlace(caller, throttle.owner?.name, shares, reserve);
     for (const share of shares.filter(({ scope }) => scope !== "address")) {
       const entered = { caller, share, throttle };
       this.#entered.add(entered);
@@ -139,7 +141,12 @@ export class Limiter extends ManyFields {
   }
 
   /** @throws {KvsError} `RATE_LIMITED` beyond a limit of connections, or beyond the owner's share of them. */
-  #takePlace(caller: Caller, owner: string | undefined, shares: readonly Share[]): void {
+  #takePlace(
+    caller: Caller,
+    owner: string | undefined,
+    shares: readonly Share[],
+    reserve: (() => boolean) | undefined,
+  ): void {
     for (const share of shares) {
       const excess = tooMany(share, share.usage.holders);
       if (excess !== undefined) throw this.#refusals.refuse(excess);
@@ -149,6 +156,7 @@ export class Limiter extends ManyFields {
       this.#connections.get(protocol) ?? new Semaphore("connections", this.#connectionsMax);
     this.#connections.set(protocol, slots);
     if (owner !== undefined && !slots.hasRoom(owner)) {
+      if (reserve?.() === true) return;
       const scope = shares.some((share) => share.scope === "tenant") ? "tenant" : "caller";
       const max = slots.shareOf(owner);
       const excess = { scope, limit: "connections", max, waitMs: CONNECTION_RETRY_MS } as const;

@@ -39,6 +39,7 @@ import { HttpApi, answerToUnread, isApiRequest } from "../gateway/http-api.ts";
 import { isForwarded } from "../gateway/http-forwarding.ts";
 import { AddressGate } from "../limits/address-gate.ts";
 import { Admission } from "../limits/admission.ts";
+import { CONNECTIONS_BEYOND_LIMIT, ConnectionSlots } from "../limits/connection-slots.ts";
 import { Eviction } from "../limits/eviction.ts";
 import { Limiter } from "../limits/limiter.ts";
 import { Owners } from "../limits/owners.ts";
@@ -119,6 +120,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #peers: PeerListener | undefined;
   readonly #origins: WebOrigins;
   readonly #limiter: Limiter;
+  readonly #slots: ConnectionSlots;
   readonly #ruled: RuledCallers;
   readonly #eviction: Eviction;
   readonly #gate: AddressGate;
@@ -182,6 +184,9 @@ export class Server extends ManyFields implements AsyncDisposable {
       cutHttpOf: (owner) => this.#listener?.cutHttpOf?.(owner),
     });
     this.#limiter = this.#makeLimiter(options, accounts, owners);
+    this.#slots = new ConnectionSlots(this.#settings.limits.connectionsMax, ({ principal }) =>
+      access.authorise(principal, { operation: "killOperation" }),
+    );
     this.#host = this.#makeHost(options, accounts, operations, owners);
     const [{ tls }, { registry }] = [options, this.#metrics];
     this.#tlsListener = tls && new TlsListener({ environment, tls, registry, audit });
@@ -213,6 +218,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     return {
       operations,
       limiter: this.#limiter,
+      slots: this.#slots,
       idleCursors: owners.idleCursors,
       logins: this.#logins,
       environment,
@@ -514,7 +520,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       ...(tls && { tls: tls.serverTls, refusalOf: (arrival) => tls.refusalOf(arrival) }),
       maxFrameBytes: limits.frameBytesMax,
       maxFirstFrameBytes: Math.min(FIRST_FRAME_BYTES_MAX, limits.frameBytesMax),
-      connectionsMax: limits.connectionsMax,
+      connectionsMax: limits.connectionsMax + CONNECTIONS_BEYOND_LIMIT,
       handshakeTimeoutMs: limits.handshakeTimeoutMs,
       idleTimeoutMs: limits.idleTimeoutMs + BALANCER_MARGIN_MS,
       admitSocket: (from) => this.#gate.admitToHttp(from),
@@ -525,7 +531,9 @@ export class Server extends ManyFields implements AsyncDisposable {
         return isKnown && this.#closing === undefined;
       },
       connection: (connection) => {
-        if (connection.path !== WIRE_PATH) {
+        const isNode = connection.path !== WIRE_PATH;
+        this.#slots.add(connection, isNode ? "node" : "client");
+        if (isNode) {
           this.#peers!.acceptPeer(connection, this.#logins.joinGuard(connection));
           return;
         }
