@@ -176,6 +176,9 @@ export class Channel extends ManyFields implements SiteState {
   clusterId: number | undefined = undefined;
   standbyNodes: readonly string[] = [];
   hasSessions = false;
+  leaderAddress: string | undefined;
+  /** Whether the server ends a cursor's large step before it times out, which 0.2.0 does not. */
+  endsLongSteps = false;
   transactionPrefix: string | undefined;
   connectionId: string | undefined;
   /** The suspected connections that the server reported as alive. */
@@ -530,6 +533,8 @@ export class Channel extends ManyFields implements SiteState {
   #open(welcome: Welcome): void {
     this.#trackLoginExpiry(welcome.login);
     this.hasSessions = welcome.hasSessions === true;
+    this.leaderAddress = welcome.leaderAddress;
+    this.endsLongSteps = welcome.release !== undefined;
     this.transactionPrefix = welcome.transactionPrefix;
     this.#takesTraces = welcome.takesTraces === true;
     this.isStandby = welcome.isStandby;

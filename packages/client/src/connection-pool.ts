@@ -169,7 +169,8 @@ export class ConnectionPool {
         if (!isKvsError(error) || !error.retryable || signal.aborted) throw error;
         pending.delete(name);
         failures.set(name, error);
-        if (this.#moveOnFrom(address, error) && redirects++ < REDIRECTS_MAX) triesLeft++;
+        if (this.#moveOnFrom(address, leaderAddressOf(error)) && redirects++ < REDIRECTS_MAX)
+          triesLeft++;
         tryNext();
       }
     };
@@ -224,12 +225,12 @@ export class ConnectionPool {
     return this.#slots.some((slot) => slot.channel === channel);
   }
 
-  /** Handles a `NOT_LEADER` on this channel. Further calls for the same channel do nothing. */
-  handleNotLeader(channel: Channel, error: KvsError): void {
+  /** Leaves a node that does not lead. Further calls for the same channel do nothing. */
+  handleNotLeader(channel: Channel, leaderAddress: string | undefined): void {
     const slot = this.#slots.find((each) => each.channel === channel);
     if (slot === undefined) return; // already handled
     this.#retire(slot);
-    const isRedirect = this.#moveOnFrom(channel.address, error);
+    const isRedirect = this.#moveOnFrom(channel.address, leaderAddress);
     this.#openAgain(slot, channel, isRedirect);
     this.#retireNonLeaders();
   }
@@ -358,15 +359,15 @@ export class ConnectionPool {
     if (!isKvsError(error)) throw error;
     this.#options.notify("disconnected", address, error.message);
     slot.attempts++;
-    if (this.#topology.mayBeLeader(address)) this.#moveOnFrom(address, error);
+    if (this.#topology.mayBeLeader(address)) this.#moveOnFrom(address, leaderAddressOf(error));
     const retryAfterMs = Math.min(retryAfterMsOf(error) ?? 0, RETRY_AFTER_MS_MAX);
     this.#openSoon(slot, this.#pauseMs(slot, false) + retryAfterMs);
     if (this.pick() === undefined && !this.#isClosed) this.#handlers.onFailed(error);
   }
 
-  /** Moves on from a node that failed. @returns Whether the error names another node as leader. */
-  #moveOnFrom(address: HostAddress, error: KvsError): boolean {
-    const leader = parseAddress(leaderAddressOf(error) ?? "");
+  /** Moves on from a node that failed. @returns Whether it has named another node as leader. */
+  #moveOnFrom(address: HostAddress, leaderAddress: string | undefined): boolean {
+    const leader = parseAddress(leaderAddress ?? "");
     this.#topology.skip(address);
     if (leader === undefined || isSame(leader, address)) return false;
     this.#topology.follow(leader);

@@ -55,6 +55,7 @@ import {
   readClusterStatus,
   readError,
   requestKind,
+  leaderAddressOf,
   retryAfterMsOf,
   isPoll,
 } from "@kvs/protocol/internal";
@@ -401,6 +402,10 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#pinned.flushOn(channel);
   }
 
+  nowMs(): number {
+    return this.#environment.clock.monotonicMs();
+  }
+
   endOfTurn(): Promise<void> {
     return yieldTurn(this.#environment.clock);
   }
@@ -540,7 +545,10 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       const channel = pick();
       if (channel === undefined) return;
       if (lane.needsSession && !this.session.isOpen) {
-        void this.session.open(channel);
+        // A node whose welcome has named another leader would only respond with `NOT_LEADER`.
+        if (channel.leaderAddress === undefined || channel.hasSucceeded)
+          void this.session.open(channel);
+        else this.#nodes.pool.handleNotLeader(channel, channel.leaderAddress);
         return;
       }
       const frame = lane.take(nowMs);
@@ -712,7 +720,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   #handleNotLeader({ lane, channel }: PendingRequest, error: KvsError): void {
     if (lane === this.#leaderLane) {
       this.#deposed.add(channel!);
-      this.#nodes.pool.handleNotLeader(channel!, error);
+      this.#nodes.pool.handleNotLeader(channel!, leaderAddressOf(error));
     } else this.#nodes.members.avoid(channel!);
   }
 

@@ -1,7 +1,8 @@
-import { throwIfCanceled } from "@kvs/env/internal";
+import { ManyFields, throwIfCanceled } from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
+  CURSOR_BATCH_MAX,
   type DataRequest,
   type FrameReader,
   type FrameWriter,
@@ -38,14 +39,21 @@ export interface ItemReader<I> {
 
 /** The most bytes to prefetch when a server shuts down. Most results fit completely. */
 const PREFETCH_BYTES_MAX: number = 64 << 20;
+/** If the previous step was requested this long ago, the reader or the query counts as slow. */
+const SLOW_STEP_MS = 1000;
 
 /**
- * A long result that the server sends in steps, each of which is one batch.
+ * A long result that the server sends in steps.
+ *
+ * Each step costs a round trip. So the steps of a fast reader double, up to one batch for each
+ * millisecond of the round trip, which is about the time that a batch takes to make. A slow reader
+ * fetches one batch for each batch that it takes, or its cursor would expire while it works through
+ * a large step. Steps do not grow in a transaction, where every item that is read can conflict.
  *
  * The cursor reads a snapshot that other nodes may not have, so it cannot continue elsewhere. When
  * its server begins to shut down, the client prefetches the rest and serves it from memory.
  */
-export class RemoteBatches<I> implements Batches<I> {
+export class RemoteBatches<I> extends ManyFields implements Batches<I> {
   readonly isRepeatable: boolean;
   readonly #path: RequestPath;
   readonly #request: DataRequest;
@@ -54,16 +62,20 @@ export class RemoteBatches<I> implements Batches<I> {
   #channel: Channel | undefined;
   /** The server's id of the cursor while it is open, and otherwise 0. A failed step closes it. */
   #cursor = 0;
-  /** Steps that were fetched and not yet returned. */
+  /** Batches that were fetched and not yet returned. */
   readonly #prefetched: (readonly I[])[] = [];
-  /** The bytes fetched since `#prefetched` was last empty. */
+  /** The bytes fetched since `#prefetched` was last empty, or the server began to shut down. */
   #prefetchedBytes = 0;
+  /** The number of batches in the latest step, and when that step was requested. */
+  #stepBatches = 1;
+  #stepMs = 0;
   #failure: { readonly error: unknown } | undefined;
   #reading: Promise<void> | undefined;
   #isClosed = false;
   #unsubscribe: () => void = nothing;
 
   constructor(path: RequestPath, request: DataRequest, items: ItemReader<I>) {
+    super();
     this.isRepeatable = path.isRepeatable;
     this.#path = path;
     this.#request = request;
@@ -72,7 +84,8 @@ export class RemoteBatches<I> implements Batches<I> {
 
   async next(itemsMax: number): Promise<Batch<I>> {
     if (this.#channel === undefined) await this.#open(itemsMax);
-    else if (this.#prefetched.length === 0 && this.#cursor !== 0) await this.#read(itemsMax);
+    else if (this.#cursor !== 0 && (this.#prefetched.length === 0 || this.#isSlow))
+      await this.#read(itemsMax);
     const { loginEnd } = this.#path.pinned;
     throwIfCanceled(loginEnd);
     const items = this.#prefetched.shift();
@@ -99,6 +112,10 @@ export class RemoteBatches<I> implements Batches<I> {
     closed.catch(nothing);
   }
 
+  get #isSlow(): boolean {
+    return this.#path.pinned.nowMs() - this.#stepMs >= SLOW_STEP_MS;
+  }
+
   async #open(itemsMax: number): Promise<void> {
     const format = REQUEST_FORMATS[this.#request.type] as unknown as RequestFormat;
     const { kind, write, afterItemsMax } = format;
@@ -114,11 +131,13 @@ export class RemoteBatches<I> implements Batches<I> {
     this.#prefetched.push(first.items);
     if (this.#isClosed) await this.close();
     else if (this.#cursor !== 0) {
+      this.#stepMs = this.#path.pinned.nowMs();
       this.#unsubscribe = first.channel.onDraining(() => void this.#readRest(itemsMax));
     }
   }
 
   async #readRest(itemsMax: number): Promise<void> {
+    this.#prefetchedBytes = 0;
     while (this.#cursor !== 0 && this.#prefetchedBytes < PREFETCH_BYTES_MAX)
       await this.#read(itemsMax);
   }
@@ -132,9 +151,16 @@ export class RemoteBatches<I> implements Batches<I> {
   }
 
   async #readNext(itemsMax: number): Promise<void> {
+    const { endsLongSteps, roundTripMs } = this.#channel!;
+    const mayGrow = endsLongSteps && this.isRepeatable && !this.#isSlow;
+    const batchesMax = mayGrow ? Math.max(1, Math.floor(roundTripMs)) : 1;
+    this.#stepBatches = Math.min(2 * this.#stepBatches, batchesMax);
+    this.#stepMs = this.#path.pinned.nowMs();
+    const count = Math.min(this.#stepBatches * itemsMax, CURSOR_BATCH_MAX);
     try {
-      const step = await this.#sendOnCursor(NEXT, (frame) => frame.uint(itemsMax), this.#readStep);
-      this.#prefetched.push(step.items);
+      const step = await this.#sendOnCursor(NEXT, (frame) => frame.uint(count), this.#readStep);
+      for (let at = 0; at < step.items.length; at += itemsMax)
+        this.#prefetched.push(step.items.slice(at, at + itemsMax));
       this.#prefetchedBytes += step.bytes;
       if (this.#cursor !== 0) this.#cursor = step.cursor; // otherwise it was closed meanwhile
     } catch (error) {

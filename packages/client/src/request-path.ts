@@ -46,6 +46,8 @@ export interface ChannelPath {
   /** Like `begin`, on this channel. @throws {KvsError} `CLIENT_CLOSED`, `OVERLOADED`. */
   beginOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter;
   abortOn(channel: Channel): void;
+  /** The monotonic clock. */
+  nowMs(): number;
   /** Resolves at the end of this turn, when the turn's requests have been sent. */
   endOfTurn(): Promise<void>;
   /** Like `submit`, after `beginOn`. @param transaction The id of the request's transaction. */

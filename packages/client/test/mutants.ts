@@ -128,4 +128,12 @@ export const mutants = [
       "packages/client/test/pacer.slow.test.ts": "a refusal that comes after its node has said",
     },
   },
+  {
+    id: "client.large-step-expires-cursor",
+    breaks: "a cursor expires while a slow reader works through a large step",
+    file: "packages/client/src/remote-batches.ts",
+    find: "(this.#prefetched.length === 0 || this.#isSlow)",
+    replace: "this.#prefetched.length === 0",
+    tests: { "packages/client/test/far-away.slow.test.ts": "the cursor of a loop that slows down" },
+  },
 ];
