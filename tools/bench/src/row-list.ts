@@ -73,6 +73,7 @@ const DOCUMENT_ROWS = {
   "range-sort": "queries for 100 sorted documents out of 10,000, by a compound index",
   count: "counts by an index",
   "index-build": "documents added to a new index",
+  "unique-index-build": "documents added to a new unique index",
 };
 
 const WORKLOADS = {

@@ -44,7 +44,7 @@ export interface Places {
   /** How many places each country has. */
   countries(): Promise<Group[]>;
   /** Returns its name when it is built. */
-  createIndex(fields: readonly Field[]): Promise<string>;
+  createIndex(fields: readonly Field[], unique?: boolean): Promise<string>;
   dropIndex(name: string): Promise<unknown>;
 }
 
@@ -103,7 +103,7 @@ function kvsPlaces(database: Database, name: string): Places {
       places.find({ filter: { zone, lat: { $gte: lat } }, sort: { lat: 1 }, limit }).toArray(),
     count: (zone) => places.countDocuments(zone === undefined ? {} : { zone }),
     countries: () => places.aggregate<Group>(BY_COUNTRY).toArray(),
-    createIndex: (fields) => places.createIndex(ascending(fields)),
+    createIndex: (fields, unique = false) => places.createIndex(ascending(fields), { unique }),
     dropIndex: (index) => places.dropIndex(index),
   };
 }
@@ -187,7 +187,7 @@ function driverPlaces(database: Db, name: string): Places {
       places.find({ zone, lat: { $gte: lat } }, { sort: { lat: 1 }, limit }).toArray(),
     count: (zone) => places.countDocuments(zone === undefined ? {} : { zone }),
     countries: () => places.aggregate<Group>(BY_COUNTRY).toArray(),
-    createIndex: (fields) => places.createIndex(ascending(fields)),
+    createIndex: (fields, unique = false) => places.createIndex(ascending(fields), { unique }),
     dropIndex: (index) => places.dropIndex(index),
   };
 }
@@ -243,9 +243,10 @@ function sqlitePlaces(database: DatabaseSync, table: string): Places {
     count: async (zone) =>
       Number((zone === undefined ? countAll.get() : countZone.get(zone))!["n"]),
     countries: async () => countries.all() as Group[],
-    createIndex: async (fields) => {
+    createIndex: async (fields, unique = false) => {
       const name = [table, ...fields].join("_");
-      database.exec(`create index ${name} on ${table} (${fields.map(member).join(", ")})`);
+      const kind = unique ? "unique index" : "index";
+      database.exec(`create ${kind} ${name} on ${table} (${fields.map(member).join(", ")})`);
       return name;
     },
     dropIndex: async (name) => database.exec(`drop index ${name}`),

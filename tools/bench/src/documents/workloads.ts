@@ -199,25 +199,32 @@ export const groups: Workload = async (store, places) => {
     perDocument(store, { documents: places.length, times: context.operations(8) }, group);
 };
 
-export const indexBuilds: Workload = async (store, places) => {
-  const collection = await loaded(store, places);
-  const last = places.at(-1)!;
-  return async () => {
-    let name = "";
-    const sample = await perDocument(
-      store,
-      { documents: places.length },
-      async () => (name = await collection.createIndex(BY_NAME)),
-    );
-    assert(
-      (await collection.equalTo("name", last.name)).some(({ _id }) => _id === last._id),
-      "the new index has the last place",
-    );
-    await collection.dropIndex(name);
-    await untilIdle(store.pid); // freeing it would slow down the next sample, whichever database that is of
-    return sample;
+export const indexBuilds: Workload = buildsOf(BY_NAME, false);
+
+/** Names repeat, so the number makes the keys unique. They are still in no order. */
+export const uniqueIndexBuilds: Workload = buildsOf([...BY_NAME, ...BY_NUMBER], true);
+
+function buildsOf(fields: readonly Field[], unique: boolean): Workload {
+  return async (store, places) => {
+    const collection = await loaded(store, places);
+    const last = places.at(-1)!;
+    return async () => {
+      let name = "";
+      const sample = await perDocument(
+        store,
+        { documents: places.length },
+        async () => (name = await collection.createIndex(fields, unique)),
+      );
+      assert(
+        (await collection.equalTo("name", last.name)).some(({ _id }) => _id === last._id),
+        "the new index has the last place",
+      );
+      await collection.dropIndex(name);
+      await untilIdle(store.pid); // freeing it would slow down the next sample, whichever database that is of
+      return sample;
+    };
   };
-};
+}
 
 /** The time of an equality on ten times the documents, by that on one. Both are spread over their whole collection. */
 export const tenTimes: Workload = async (store, places) => {

@@ -26,6 +26,7 @@ const ROWS: readonly (readonly [name: string, unit: string, Workload, warmUps?: 
   ["range-sort", "1/s", workloads.rangeSorts],
   ["count", "1/s", workloads.counts],
   ["index-build", "docs/s", workloads.indexBuilds],
+  ["unique-index-build", "docs/s", workloads.uniqueIndexBuilds],
 ];
 
 const openStandalone = openMongodb(false);
