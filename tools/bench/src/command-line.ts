@@ -16,7 +16,7 @@ export interface BenchRequest {
   readonly samples: number | undefined;
   /** Of each kind, in the suite `failover`; `undefined` means its own number. */
   readonly losses: number | undefined;
-  /** A factor for the size of the data, in the suites `search`, `recall`, `places` and `queries`. */
+  /** A factor for the data of the suites `search`, `recall`, `places`, `queries` and `volume`. */
   readonly scale: number | undefined;
   /** The shortcuts that KVS leaves aside in this run. */
   readonly shortcutsOff: readonly string[];
@@ -121,7 +121,7 @@ function describeCommand(
     .option("--losses <count>", "failover: lose the leader so often in each way", parseCount)
     .option(
       "--scale <factor>",
-      "search, recall, places, queries: so many times the data, as in 0.1",
+      "search, recall, places, queries, volume: so many times the data, as in 0.1",
       parseScale,
     )
     .option("--filter <ids>", "only these rows: ids, beginnings of ids, or patterns with *")

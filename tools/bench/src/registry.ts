@@ -22,6 +22,7 @@ import { serverSuite } from "./suites/server.ts";
 import { shortcutsSuite } from "./suites/shortcuts.ts";
 import { simSuite } from "./suites/sim.ts";
 import { stressSuite } from "./suites/stress.ts";
+import { volumeSuite } from "./suites/volume.ts";
 import { walSuite } from "./suites/wal.ts";
 import { workloadsSuite } from "./suites/workloads.ts";
 
@@ -49,6 +50,7 @@ export const suites: readonly Suite[] = [
   clusterSuite,
   failoverSuite,
   stressSuite,
+  volumeSuite,
   disasterSuite,
   cloudSuite,
   shortcutsSuite,

@@ -50,6 +50,24 @@ function overloadRows(kind: string): Record<string, string> {
   );
 }
 
+function growthRows(name: string, work: string): Record<string, string> {
+  const rows = {
+    large: "in the large store",
+    small: "in the small store, which has a tenth of the orders",
+    ratio: "in the large store, divided by that in the small store",
+  };
+  return prefixed(`volume.${name}.`, rows, `CPU time for ${work} `);
+}
+
+function verifyRows(store: string): Record<string, string> {
+  const rows = {
+    verify: "a verification",
+    backup: "a backup",
+    ratio: "a verification, divided by that for a backup",
+  };
+  return prefixed(`volume.verify-${store}.`, rows, `CPU time of the ${store} store for `);
+}
+
 /** The three rows that say what an operation costs without a read replica and with one. */
 function coresRows(name: string, operation: string): Record<string, string> {
   const rows = {
@@ -411,6 +429,27 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   ...overloadRows("puts"),
   ...overloadRows("scans"),
   ...overloadRows("updates"),
+  ...prefixed(
+    "volume.",
+    {
+      scan: "a scan of the first 50,000 orders",
+      "by-index": "10,000 scattered orders, found through an index",
+      insert: "inserts of single orders",
+      "insert-batches": "inserts of 500 orders at a time, by one caller",
+    },
+    "3 GB of orders on a server with 1 GB, while each read from the disk takes 2 ms longer: ",
+  ),
+  ...prefixed("volume.", {
+    "written-per-insert":
+      "bytes passed to write calls for each order, in the last fifth of the load",
+    "count-after-restart": "the first estimatedDocumentCount of the large store after a restart",
+    drop: "CPU time from dropping the large store until nine tenths of its page file are gone",
+    "far-snapshot": "a snapshot of 25,000 orders for a new node, with a round trip of 100 ms",
+  }),
+  ...growthRows("sort", "sorting and returning all orders"),
+  ...growthRows("index-build", "building an index on a number"),
+  ...verifyRows("small"),
+  ...verifyRows("large"),
   "failover.false-elections": "elections under load while no node fails",
   "disaster.put": "durable writes with a continuous backup into a folder on the same disk",
   "disaster.lag-p99-ms":

@@ -72,7 +72,7 @@ export interface RunContext {
   readonly isQuick: boolean;
   /** How often a leader is lost in each way, if the user has said so. */
   readonly losses?: number | undefined;
-  /** A factor for the size of the data, in the suites `search`, `recall`, `places` and `queries`. */
+  /** A factor for the data of the suites `search`, `recall`, `places`, `queries` and `volume`. */
   readonly scale: number;
   /** A sample that is thrown away, so that code is compiled and caches are filled. */
   readonly isWarmUp: boolean;

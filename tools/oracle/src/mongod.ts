@@ -29,7 +29,16 @@ export class Mongod {
    * @param more Further arguments of the program.
    * @returns Why there is none, if the program is missing.
    */
-  static async start(folder: string, ...more: readonly string[]): Promise<Mongod | string> {
+  static start(folder: string, ...more: readonly string[]): Promise<Mongod | string> {
+    return Mongod.startWith([], folder, ...more);
+  }
+
+  /** As `start`, through a command that becomes the program, such as that of a control group. */
+  static async startWith(
+    prefix: readonly string[],
+    folder: string,
+    ...more: readonly string[]
+  ): Promise<Mongod | string> {
     const program = process.env["MONGOD_PROGRAM"] ?? "mongod";
     const version = /v(\d\S+)/.exec(String(spawnSync(program, ["--version"]).stdout))?.[1];
     if (version === undefined) {
@@ -38,9 +47,8 @@ export class Mongod {
     mkdirSync(folder, { recursive: true });
     const port = await freePort();
     const place = ["--dbpath", folder, "--bind_ip", "127.0.0.1", "--port", String(port)];
-    const server = spawn(program, [...place, "--nounixsocket", ...more], {
-      stdio: ["ignore", "pipe", "inherit"],
-    });
+    const [command, ...parameters] = [...prefix, program, ...place, "--nounixsocket", ...more];
+    const server = spawn(command!, parameters, { stdio: ["ignore", "pipe", "inherit"] });
     const reap = (): void => void server.kill("SIGKILL");
     process.on("exit", reap);
     server.once("exit", () => process.off("exit", reap));
