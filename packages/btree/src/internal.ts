@@ -19,6 +19,7 @@ export { OverflowWriter } from "./overflow-writer.ts";
 export { PAGE_MOVE_FRAMES, PageMove } from "./page-move.ts";
 export { OP_BITS, OP_INSERT, writeImage, writeOpHeader } from "./page-op.ts";
 export { type PageMaker, type RowChange } from "./page-writer.ts";
+export { PrefixRemoval } from "./prefix-removal.ts";
 export { NEWEST_VERSION } from "./probe.ts";
 export { RandomDescent } from "./random-descent.ts";
 export { RangeEstimator } from "./range-estimate.ts";

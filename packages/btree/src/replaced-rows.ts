@@ -32,12 +32,15 @@ export type ReplacedRowListener = (untilVersion: number, bytes: number) => void;
  */
 export class ReplacedRows {
   readonly #listener: ReplacedRowListener;
+  readonly #droppedAt: ((key: Uint8Array) => number) | undefined;
   /** The last row of the leaf before, whose older versions may follow in the next. No key is as short as -1. */
   readonly #last = { key: new Uint8Array(TREE_KEY_BYTES_MAX), length: -1, version: 0 };
   readonly #key = new Uint8Array(TREE_KEY_BYTES_MAX);
 
-  constructor(listener: ReplacedRowListener) {
+  /** @param droppedAt Returns the version at which a key was dropped with others, or `Infinity`. */
+  constructor(listener: ReplacedRowListener, droppedAt?: (key: Uint8Array) => number) {
     this.#listener = listener;
+    this.#droppedAt = droppedAt;
   }
 
   /**
@@ -55,10 +58,17 @@ export class ReplacedRows {
         this.#listener(this.#last.version, bytesOfRow(leaf, slot));
       else if (slot > first && hasSameKey(leaf, slot - 1, slot))
         this.#listener(leafVersion(leaf, slot - 1), bytesOfRow(leaf, slot));
+      else this.#visitNewest(leaf, slot);
     }
     if (first === count) return;
     this.#last.length = copyKey(leaf, count - 1, this.#last.key);
     this.#last.version = leafVersion(leaf, count - 1);
+  }
+
+  #visitNewest(leaf: PageView, slot: number): void {
+    if (this.#droppedAt === undefined) return;
+    const version = this.#droppedAt(this.#key.subarray(0, copyKey(leaf, slot, this.#key)));
+    if (version < Infinity) this.#listener(version, bytesOfRow(leaf, slot));
   }
 
   #hasLastKey(leaf: PageView, slot: number): boolean {

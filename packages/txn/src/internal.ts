@@ -15,6 +15,7 @@ export {
   takeHeadroom,
 } from "./base/batch-format.ts";
 export { appendAndWait, simpleCommitLog } from "./store/commit-log.ts";
+export { dropSpace } from "./base/space-drop.ts";
 export { KeySorter } from "./base/key-sorter.ts";
 export { preferredSegmentBytes, smallestSegmentBytes } from "./log/space-reservation.ts";
 export { wholeCopy } from "./copies/hot-copy-format.ts";

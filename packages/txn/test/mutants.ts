@@ -9,6 +9,24 @@ export const mutants = [
     tests: { "packages/txn/test/trees/history.slow.test.ts": "every version within the window" },
   },
   {
+    id: "txn.drop-ignores-horizon",
+    breaks: "a dropped space is freed while a snapshot still reads it",
+    file: "packages/txn/src/maintenance/drop-reclaimer.ts",
+    find: "droppedBy(reads.horizon)",
+    replace: "droppedBy(Number.MAX_SAFE_INTEGER)",
+    tests: {
+      "packages/txn/test/maintenance/drop-reclaimer.test.ts": "an older snapshot keeps all of it",
+    },
+  },
+  {
+    id: "txn.drop-leaks-long-values",
+    breaks: "a leaf of a dropped space is freed without the pages of its values",
+    file: "packages/btree/src/prefix-removal.ts",
+    find: " && !hasLongValue(view)",
+    replace: "",
+    tests: { "packages/txn/test/maintenance/drop-reclaimer.test.ts": "keeps the neighbours" },
+  },
+  {
     id: "txn.unseen-ignores-floor",
     breaks: "versions within the window go if no snapshot is open on them",
     file: "packages/txn/src/trees/store-reads.ts",

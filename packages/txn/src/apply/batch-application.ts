@@ -14,7 +14,8 @@ import {
   writeOverflow,
 } from "@kvs/btree/internal";
 import { type Wal } from "@kvs/wal";
-import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../base/batch-format.ts";
+import { BatchReader, CATALOG_TREE, MAIN_TREE, MUTATION_DELETE } from "../base/batch-format.ts";
+import { spacesDroppedBy } from "../base/space-drop.ts";
 import type { CommitStream } from "./commit-stream.ts";
 import { type ActiveBatch, NO_START } from "../log/engine-record.ts";
 import { type Forest, type TreeHandle } from "../trees/forest.ts";
@@ -88,6 +89,8 @@ export class BatchApplication extends ManyFields {
   #hasCommitted = false;
   /** Whether the commit stream has yet to log the current batch. */
   #isUnrecorded = false;
+  /** Whether the current batch has a row of the catalog tree, and so drops a space. */
+  #dropsSpaces = false;
 
   constructor(deps: ApplicationDependencies) {
     super();
@@ -106,6 +109,7 @@ export class BatchApplication extends ManyFields {
     this.#timestamp = timestamp;
     this.#phase = "next";
     this.#hasCommitted = false;
+    this.#dropsSpaces = false;
     this.#isUnrecorded = this.#deps.stream !== undefined;
     mini.beginBatch(timestamp);
     mini.owner.joinsRows = this.#batch.remaining > 1;
@@ -169,8 +173,14 @@ export class BatchApplication extends ManyFields {
     }
     if (!this.#hasCommitted) this.#commit();
     else mini.closeRows();
+    if (this.#dropsSpaces) this.#noteDrops();
     this.#end();
     return "done";
+  }
+
+  #noteDrops(): void {
+    const { dropped } = this.#deps.forest;
+    for (const space of spacesDroppedBy(this.#batch.bytes)) dropped.add(space, this.#timestamp);
   }
 
   /** Begins the next row and returns 0, or inserts several in bulk and returns how many. */
@@ -226,6 +236,7 @@ export class BatchApplication extends ManyFields {
     const { forest, mini } = this.#deps;
     const { owner } = mini;
     this.#tree = forest.tree(batch.tree);
+    if (batch.tree === CATALOG_TREE) this.#dropsSpaces = true;
     owner.tree = batch.tree;
     owner.key = batch.bytes;
     owner.keyFrom = batch.keyFrom;

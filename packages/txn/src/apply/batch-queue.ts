@@ -3,7 +3,12 @@ import { type Clock, TurnBudget, assert, isKvsError, sleep, yieldTurn } from "@k
 import { PageMiss, type Pager } from "@kvs/pager/internal";
 import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal/internal";
 import { type ApplicationState, type BatchApplication } from "./batch-application.ts";
-import { BATCH_BYTES_MAX, BatchReader, MUTATION_DELETE } from "../base/batch-format.ts";
+import {
+  BATCH_BYTES_MAX,
+  BatchReader,
+  CATALOG_TREE,
+  MUTATION_DELETE,
+} from "../base/batch-format.ts";
 import { type BatchRun, type StampedBatch, endOfRun } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "../log/space-reservation.ts";
 import { type Forest } from "../trees/forest.ts";
@@ -321,8 +326,10 @@ export function overloadedError(): Error {
 function demandOf(batch: Uint8Array, reader: BatchReader): Demand {
   reader.reset(batch);
   const rows = reader.remaining;
-  let isUrgent = rows > 0;
-  while (isUrgent && reader.next()) isUrgent = reader.type === MUTATION_DELETE;
+  let onlyDeletes = rows > 0;
+  while (onlyDeletes && reader.next()) onlyDeletes = reader.type === MUTATION_DELETE;
+  // A batch that drops a space has its markers first, so the rest of a long batch is not read.
+  const isUrgent = onlyDeletes || (rows > 0 && reader.tree === CATALOG_TREE);
   reader.release();
   return { batchBytes: batch.length, rows, isUrgent };
 }

@@ -1,7 +1,7 @@
 import { INFO_TOMBSTONE, type RowValue, isLongValue } from "@kvs/btree/internal";
 import { type Shortcut, assert, isKvsError } from "@kvs/env/internal";
 import { PageMiss, type Pager } from "@kvs/pager/internal";
-import { BatchReader, MUTATION_DELETE } from "../base/batch-format.ts";
+import { BatchReader, CATALOG_TREE, MUTATION_DELETE } from "../base/batch-format.ts";
 import { type Forest } from "../trees/forest.ts";
 import { NO_START } from "../log/engine-record.ts";
 import { type MiniTransaction } from "../log/mini-transaction.ts";
@@ -108,7 +108,8 @@ export class BatchRun {
     const row = this.#reader.reset(batch);
     row.next();
     assert(row.remaining === 0, "each batch of a run has one row");
-    if (isLongValue(row.keyTo - row.keyFrom, row.valueTo - row.valueFrom)) {
+    const isLong = isLongValue(row.keyTo - row.keyFrom, row.valueTo - row.valueFrom);
+    if (isLong || row.tree === CATALOG_TREE) {
       this.#end = this.#next;
       return;
     }

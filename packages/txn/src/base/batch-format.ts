@@ -321,7 +321,10 @@ export class BatchReader {
  * @throws {KvsError} `TXN_DAMAGED_BATCH`, `TXN_BATCH_TOO_LARGE`, `TXN_KEY_TOO_LARGE`,
  *   `TXN_VALUE_TOO_LARGE`, `TXN_UNKNOWN_TREE`.
  */
-export function checkBatch(bytes: Uint8Array, isTree: (tree: number) => boolean): void {
+export function checkBatch(
+  bytes: Uint8Array,
+  isTree: (tree: number, row: BatchReader) => boolean,
+): void {
   if (bytes.length > BATCH_BYTES_MAX) throw batchTooLarge();
   const reader = openBatch(bytes);
   let isInOrder = true;
@@ -330,7 +333,7 @@ export function checkBatch(bytes: Uint8Array, isTree: (tree: number) => boolean)
   let keyTo = 0;
   while (stepBatch(reader)) {
     checkSizes(reader.keyTo - reader.keyFrom, reader.valueTo - reader.valueFrom);
-    if (reader.tree !== tree && !isTree(reader.tree)) {
+    if ((reader.tree !== tree || tree === CATALOG_TREE) && !isTree(reader.tree, reader)) {
       throw txnError(
         "TXN_UNKNOWN_TREE",
         `cannot write to tree ${reader.tree}, which does not exist`,
@@ -485,6 +488,8 @@ export type Mutation =
     }
   | { readonly type: "delete"; readonly tree?: number; readonly key: Uint8Array };
 
+/** The tree that lists all others, and the spaces that were dropped. */
+export const CATALOG_TREE = 1;
 /** The number of the default tree, which every store has. */
 export const MAIN_TREE = 2;
 const MUTATION_TYPES: readonly Mutation["type"][] = ["put", "delete"];

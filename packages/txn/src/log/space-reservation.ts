@@ -27,7 +27,7 @@ const SPLIT_PAGES_MAX = 4096;
 export interface Demand {
   readonly batchBytes: number;
   readonly rows: number;
-  /** Whether the batch only deletes, and so may use the space that is kept for a full disk. */
+  /** Whether the batch only deletes, or drops a space, and so may use the reserve for a full disk. */
   readonly isUrgent: boolean;
 }
 

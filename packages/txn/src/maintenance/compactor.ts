@@ -11,7 +11,7 @@ import {
   ValueMove,
 } from "@kvs/btree/internal";
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
-import { type Environment, Mutex, isKvsError, scheduleUpkeep, yieldTurn } from "@kvs/env/internal";
+import { type Environment, Mutex, scheduleUpkeep, yieldTurn } from "@kvs/env/internal";
 import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager/internal";
 import { type Wal } from "@kvs/wal";
 import { type MiniTransaction, attemptMini, repeatUntilDone } from "../log/mini-transaction.ts";
@@ -22,11 +22,12 @@ import { padLongSegment } from "../log/log-padding.ts";
 import { type Forest, type TreeHandle, rootLevelOf } from "../trees/forest.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
 import { type Timestamp } from "../base/timestamp.ts";
+import { MAIN_TREE } from "../base/batch-format.ts";
+import { type DropReclaimer } from "./drop-reclaimer.ts";
+import { LOG_BYTES_PER_TURN, makeLogForTurn } from "./turn-log.ts";
 
-/** Leaves looked at in one turn among the batches. Their log must be well below what a small store keeps for a full disk. */
-const LEAVES_PER_TURN = 4;
-/** Log that one turn may write: of each leaf two images, of its parent and a bitmap page one each. */
-const LOG_BYTES_PER_TURN: number = LEAVES_PER_TURN * (24 << 10);
+/** Leaves looked at in one turn. Each may log two images of itself, its parent and a bitmap page. */
+const LEAVES_PER_TURN: number = LOG_BYTES_PER_TURN / (24 << 10);
 /** The vacuum of a leaf is interrupted once it has written this much log. Its last step may double that. */
 const PRUNE_LOG_BYTES: number = LOG_BYTES_PER_TURN / LEAVES_PER_TURN / 2;
 
@@ -50,6 +51,7 @@ export interface CompactorDependencies {
   readonly guard: MutationGuard;
   readonly queue: BatchQueue;
   readonly checkpointer: Checkpointer;
+  readonly drops: DropReclaimer;
   readonly horizon: () => Timestamp;
 }
 
@@ -122,8 +124,12 @@ export class Compactor {
   async vacuumSlowly(onReplaced?: ReplacedRowListener): Promise<boolean> {
     let isWhole = false;
     await this.#runSlowly(async () => {
-      for (const tree of this.#deps.forest.all())
-        await this.#prune(tree, onReplaced && new ReplacedRows(onReplaced));
+      const { forest } = this.#deps;
+      for (const tree of forest.all()) {
+        const hasDrops = tree.state.treeId === MAIN_TREE && forest.dropped.count > 0;
+        const droppedAt = hasDrops ? forest.dropped.timestampOf.bind(forest.dropped) : undefined;
+        await this.#prune(tree, onReplaced && new ReplacedRows(onReplaced, droppedAt));
+      }
       isWhole = !this.#mustEnd;
     });
     return isWhole;
@@ -178,6 +184,7 @@ export class Compactor {
     const { pager } = this.#deps;
     const pageCount = pager.pageCount;
     const pagesBefore = this.usedPages;
+    await this.#deps.drops.run();
     const pagesMoved = await this.#rearrange();
     if (!this.#mustEnd) await this.#shortenLog();
     const bytesReturned = Math.max(0, pageCount - pager.pageCount) * PAGE_BYTES;
@@ -321,7 +328,7 @@ export class Compactor {
   async #inTurns(step: () => Promise<boolean>): Promise<void> {
     const { queue, wal } = this.#deps;
     for (let isDone = false; !isDone && !this.#mustEnd;) {
-      await this.#makeLog();
+      await makeLogForTurn(this.#deps);
       isDone = await queue.exclusive(async () => {
         await wal.room();
         await ensureUrgentLog(wal, LOG_BYTES_PER_TURN);
@@ -342,19 +349,6 @@ export class Compactor {
     await promise;
     timer.cancel();
     this.#pausedMs = clock.monotonicMs();
-  }
-
-  /** A checkpoint keeps the log of a long compaction short. On a full disk it sets log free for the next turns. */
-  async #makeLog(): Promise<void> {
-    const { wal, checkpointer } = this.#deps;
-    if (checkpointer.logBytes > LOG_BYTES_PER_TURN && checkpointer.isLogLong)
-      await checkpointer.run();
-    try {
-      await ensureUrgentLog(wal, LOG_BYTES_PER_TURN);
-    } catch (error) {
-      if (!isKvsError(error, "WAL_DISK_FULL") || !checkpointer.hasLogToDrop) throw error;
-      await checkpointer.run();
-    }
   }
 
   #repeat(step: () => boolean): Promise<void> {

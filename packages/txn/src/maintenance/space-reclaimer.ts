@@ -27,6 +27,7 @@ import { type LogHolds } from "../log/log-holds.ts";
 import { type History } from "../trees/history.ts";
 import { type HistoryLimit } from "./history-limit.ts";
 import { type Compactor } from "./compactor.ts";
+import { type DropReclaimer } from "./drop-reclaimer.ts";
 import { type Vacuum } from "./vacuum.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
 import { type Timestamp } from "../base/timestamp.ts";
@@ -64,6 +65,7 @@ export interface SpaceReclaimerDependencies {
   readonly guard: MutationGuard;
   readonly vacuum: Vacuum;
   readonly compactor: Compactor;
+  readonly drops: DropReclaimer;
   readonly history: History;
   readonly historyLimit: HistoryLimit;
   readonly checkpointer: Checkpointer;
@@ -123,25 +125,30 @@ export class SpaceReclaimer {
 
   async #sweepHistory(): Promise<void> {
     const { history, historyLimit, vacuum, compactor, checkpointer, holds, horizon } = this.#deps;
+    const { drops } = this.#deps;
     // A delete is a short mutation, whatever it frees.
     const writtenBytes = vacuum.notedBytes + vacuum.forgottenDeletes * PAGE_BYTES;
     const dataBytes = compactor.usedPages * PAGE_BYTES;
     history.planSweep(writtenBytes, dataBytes);
-    if ((history.hasSweeps || vacuum.hasNotes) && history.isFloorLate) await checkpointer.run();
-    const isCountDue = history.isOn && (await historyLimit.isCountDue(writtenBytes, dataBytes));
+    const hasGarbage = history.hasSweeps || vacuum.hasNotes || drops.hasWork;
+    if (hasGarbage && history.isFloorLate) await checkpointer.run();
+    // A drop may add much history, but leaves nothing to a sweep.
+    const addedBytes = writtenBytes + (await drops.estimateDroppedRows()) * PAGE_BYTES;
+    const isCountDue = history.isOn && (await historyLimit.isCountDue(addedBytes, dataBytes));
     if (!holds.isHeld) history.useDurableBase();
     const sweptTs = horizon();
     if (!isCountDue && !history.isSweepDue(sweptTs)) return;
     const isWhole = await (history.isOn
-      ? historyLimit.count(writtenBytes, (listener) => compactor.vacuumSlowly(listener))
+      ? historyLimit.count(addedBytes, (listener) => compactor.vacuumSlowly(listener))
       : compactor.vacuumSlowly());
     if (isWhole) history.noteSwept(sweptTs);
   }
 
   async #reclaim(): Promise<void> {
-    const { pager, wal, compactor } = this.#deps;
+    const { pager, wal, compactor, drops } = this.#deps;
     const needsVacuum = this.#vacuumDelay.isOver(this.#hasDeadRows());
-    const isFalling = compactor.usedPages < this.#usedPages * (1 - FALLING_SHARE);
+    const isFalling =
+      drops.isFreeing || compactor.usedPages < this.#usedPages * (1 - FALLING_SHARE);
     const needsMoves = this.#pagesDelay.isOver(this.#hasFreePages() && !isFalling);
     const needsShorterLog = this.#log.isDue({
       endLsn: wal.endLsn,

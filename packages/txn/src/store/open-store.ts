@@ -7,11 +7,11 @@ import {
   toPageLsn,
 } from "@kvs/pager/internal";
 import { Wal, type WalOptions } from "@kvs/wal";
-import { MAIN_TREE } from "../base/batch-format.ts";
+import { CATALOG_TREE, MAIN_TREE } from "../base/batch-format.ts";
 import { type StreamSettings, findStreamSettings } from "../apply/stream-settings.ts";
 import { keptLogBytes, smallestSegmentBytes } from "../log/space-reservation.ts";
 import { refuseForeignData } from "../base/foreign-data.ts";
-import { CATALOG_TREE, Forest } from "../trees/forest.ts";
+import { Forest } from "../trees/forest.ts";
 import { KeyRing, keyRingPath } from "../keys/key-ring.ts";
 import { LogHolds } from "../log/log-holds.ts";
 import { MiniTransaction } from "../log/mini-transaction.ts";

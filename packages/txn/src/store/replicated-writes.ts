@@ -94,8 +94,8 @@ export class ReplicatedWrites {
   }
 
   /**
-   * Returns whether a batch contains only deletes. Such a batch may use the disk space that is
-   * reserved so that data can still be deleted when the disk is full.
+   * Returns whether a batch contains only deletes, or drops a space. Such a batch may use the disk
+   * space that is reserved so that data can still be deleted when the disk is full.
    */
   makesRoom(batch: Uint8Array): boolean {
     return this.#deps.queue.demandOf(batch).isUrgent;

@@ -11,7 +11,7 @@
  */
 import { ByteWriter, copyBytes } from "@kvs/codec/internal";
 import { type Environment, type Hashes, TurnBudget, assert, hashesOf } from "@kvs/env/internal";
-import { CATALOG_TREE } from "../trees/forest.ts";
+import { CATALOG_TREE } from "../base/batch-format.ts";
 import { RowBytes } from "../trees/entry-batch.ts";
 import { type Snapshot } from "../trees/snapshots.ts";
 import { type Store } from "./store.ts";

@@ -11,6 +11,7 @@ import { SpaceReservation } from "../log/space-reservation.ts";
 import { CheckpointSchedule, Checkpointer } from "../recovery/checkpoint.ts";
 import { CommitStream } from "../apply/commit-stream.ts";
 import { Compactor } from "../maintenance/compactor.ts";
+import { DropReclaimer } from "../maintenance/drop-reclaimer.ts";
 import { History } from "../trees/history.ts";
 import { HistoryLimit } from "../maintenance/history-limit.ts";
 import { RowCounter } from "../maintenance/row-counter.ts";
@@ -57,6 +58,7 @@ export interface StoreDependencies {
   readonly stream: CommitStream | undefined;
   readonly vacuum: Vacuum;
   readonly compactor: Compactor;
+  readonly drops: DropReclaimer;
   readonly reclaimer: SpaceReclaimer;
   readonly rowCounter: RowCounter;
   readonly treeMaker: TreeMaker;
@@ -228,6 +230,7 @@ function assembleUpkeep(
 ): Pick<
   StoreDependencies,
   | "compactor"
+  | "drops"
   | "historyLimit"
   | "reclaimer"
   | "rowCounter"
@@ -239,7 +242,8 @@ function assembleUpkeep(
   const { wal, pager, guard, mini, forest, holds, keys: ring } = engine;
   const { clock, hooks } = environment;
   const compacting = { environment, pager, wal, guard, horizon };
-  const compactor = new Compactor({ ...compacting, forest, mini, queue, checkpointer });
+  const drops = new DropReclaimer({ ...compacting, forest, mini, queue, checkpointer, reads });
+  const compactor = new Compactor({ ...compacting, forest, mini, queue, checkpointer, drops });
   const making = { clock, forest, pager, mini, guard, wal, queue, time, publisher };
   const rewriter = new PageRewriter({ pager, wal, mini, guard, queue });
   const loading = { hooks, space, checkpointer, packing, logsAll: options.archive !== undefined };
@@ -248,11 +252,13 @@ function assembleUpkeep(
   const historyLimit = new HistoryLimit({ environment, pager, history, path, isNew: engine.isNew });
   return {
     compactor,
+    drops,
     historyLimit,
     reclaimer: new SpaceReclaimer({
       ...compacting,
       vacuum,
       compactor,
+      drops,
       history,
       historyLimit,
       checkpointer,
@@ -310,6 +316,7 @@ export async function beginStore(deps: StoreDependencies): Promise<void> {
   schedule.start();
   deps.reclaimer.start();
   deps.rowCounter.start();
+  deps.drops.start();
   if (defersCheckpoint) schedule.noteRecovered();
   rotation?.start();
 }
@@ -326,7 +333,7 @@ export async function endStore(deps: StoreDependencies): Promise<void> {
   schedule.stop();
   deps.reclaimer.stop();
   liveUndo.stop();
-  await vacuum.stop();
+  await Promise.all([vacuum.stop(), deps.drops.stop()]);
   await compactor.stop();
   await deps.rowCounter.stop();
   await rotation?.idle(); // it ends by itself once the store closes

@@ -1,4 +1,4 @@
-import { ByteSlabs, ByteWriter, newestFormat } from "@kvs/codec/internal";
+import { ByteSlabs, ByteWriter, FORMAT_25, newestFormat } from "@kvs/codec/internal";
 import { type DrawnKey, type MapEntry } from "@kvs/btree";
 import {
   CopyOnWriteDisk,
@@ -14,6 +14,7 @@ import { storePaths } from "../base/store-files.ts";
 import { isOnlyReading } from "../base/store-format.ts";
 import {
   BatchMemory,
+  CATALOG_TREE,
   MAIN_TREE,
   type Mutation,
   checkBatch,
@@ -24,7 +25,7 @@ import { type Commit, type LocalCommitLog } from "./commit-log.ts";
 import { type CommitStream } from "../apply/commit-stream.ts";
 import { type CompactionReport } from "../maintenance/compactor.ts";
 import { type Entry, type EntryBatch } from "../trees/entry-batch.ts";
-import { CATALOG_TREE } from "../trees/forest.ts";
+import { spaceDroppedBy } from "../base/space-drop.ts";
 import { type KeptHistory } from "../trees/history.ts";
 import { type HistorySize } from "../maintenance/history-limit.ts";
 import { HotCopy, type HotCopyOptions, writeCopy } from "../copies/hot-copy.ts";
@@ -378,7 +379,11 @@ export class Store implements AsyncDisposable {
   #checkEncoded(batch: Uint8Array): void {
     this.#requireWritable();
     const { forest } = this.#deps.engine;
-    checkBatch(batch, (tree) => forest.has(tree) && tree !== CATALOG_TREE);
+    checkBatch(batch, (tree, row) =>
+      tree === CATALOG_TREE
+        ? this.format >= FORMAT_25 && spaceDroppedBy(row) !== undefined
+        : forest.has(tree),
+    );
   }
 
   /**

@@ -9,13 +9,13 @@ import {
 } from "@kvs/btree/internal";
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type PageId, type Pager } from "@kvs/pager";
-import { MAIN_TREE } from "../base/batch-format.ts";
+import { CATALOG_TREE, MAIN_TREE } from "../base/batch-format.ts";
+import { spaceOfMarker } from "../base/space-drop.ts";
+import { DroppedSpaces } from "./dropped-spaces.ts";
 import { type MiniTransaction } from "../log/mini-transaction.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 import { txnError } from "../base/txn-error.ts";
 
-/** The tree that lists all others. */
-export const CATALOG_TREE = 1;
 /** Name of the tree that a store has from the start. */
 export const MAIN_TREE_NAME = "main";
 
@@ -42,9 +42,10 @@ export interface ForestDependencies {
  *
  *   key = name (UTF-8), value = treeId (varint) rootId (varint)
  *
- * whose root the page file's header names.
+ * whose root the page file's header names. The catalog also has the markers of dropped spaces.
  */
 export class Forest {
+  readonly dropped: DroppedSpaces = new DroppedSpaces();
   readonly #pager: Pager;
   readonly #mini: MiniTransaction;
   #isSeen: (from: Timestamp, below: Timestamp) => boolean = () => true;
@@ -122,13 +123,14 @@ export class Forest {
   }
 
   /**
-   * Takes up every tree that the catalog lists, in whatever version.
+   * Takes up every tree and dropped space that the catalog lists, in whatever version.
    *
    * @throws {KvsError} `TXN_DAMAGED_CATALOG`.
    */
   async load(): Promise<void> {
     for (const entry of await readCatalog(this.#pager, this.tree(CATALOG_TREE).state)) {
-      this.addNamed(entry);
+      if ("space" in entry) this.dropped.add(entry.space, entry.timestamp);
+      else this.addNamed(entry);
     }
   }
 }
@@ -157,13 +159,15 @@ export function encodeTreeEntry(entry: TreeEntry): { key: Uint8Array; value: Uin
   return { key: encodeUtf8(entry.name), value: writer.toBytes() };
 }
 
-async function readCatalog(pager: Pager, catalog: TreeState): Promise<TreeEntry[]> {
+type CatalogRow = TreeEntry | { readonly space: number; readonly timestamp: Timestamp };
+
+async function readCatalog(pager: Pager, catalog: TreeState): Promise<CatalogRow[]> {
   const cursor = new Cursor(catalog, pager);
   cursor.place(new Probe().set(new Uint8Array(0), 0, Number.MAX_SAFE_INTEGER));
-  const entries: TreeEntry[] = [];
+  const entries: CatalogRow[] = [];
   // What a row says is read in the turn in which the cursor reached it: later its page may be gone.
-  const readNext = (): TreeEntry | undefined =>
-    cursor.next() ? decodeTreeEntry(cursor) : undefined;
+  const readNext = (): CatalogRow | undefined =>
+    cursor.next() ? decodeCatalogRow(cursor) : undefined;
   for (;;) {
     const entry = await pager.attempt(readNext);
     if (entry === undefined) return entries;
@@ -171,10 +175,12 @@ async function readCatalog(pager: Pager, catalog: TreeState): Promise<TreeEntry[
   }
 }
 
-function decodeTreeEntry(cursor: Cursor): TreeEntry {
+function decodeCatalogRow(cursor: Cursor): CatalogRow {
   if (cursor.isTombstone || cursor.isLong) {
     throw txnError("TXN_DAMAGED_CATALOG", "the list of trees has an invalid row");
   }
+  const space = spaceOfMarker(cursor.key.subarray(0, cursor.keyBytes));
+  if (space !== undefined) return { space, timestamp: cursor.version };
   try {
     const reader = new ByteReader(cursor.valueView());
     const treeId = reader.varint();

@@ -138,6 +138,7 @@ export class StoreReads {
     options: ReadOptions,
   ): VersionedValue | undefined | Promise<VersionedValue | undefined> {
     const tree = this.#treeToRead(key, options);
+    if (this.#isDropped(tree, key, options)) return undefined;
     try {
       return this.#reader.readResident(tree, key, this.#timestampOf(options), options);
     } catch (error) {
@@ -149,6 +150,7 @@ export class StoreReads {
   /** See `Store.getSync`. */
   getSync(key: Uint8Array, options: ReadOptions): Uint8Array | undefined {
     const tree = this.#treeToRead(key, options);
+    if (this.#isDropped(tree, key, options)) return undefined;
     const timestamp = this.#timestampOf(options);
     try {
       return this.#reader.valueResident(tree, key, timestamp, false);
@@ -161,6 +163,7 @@ export class StoreReads {
   /** See `Store.getView`. */
   getView(key: Uint8Array, options: ReadOptions): Uint8Array | undefined {
     const tree = this.#treeToRead(key, options);
+    if (this.#isDropped(tree, key, options)) return undefined;
     const timestamp = this.#timestampOf(options);
     try {
       return this.#reader.valueResident(tree, key, timestamp, true);
@@ -174,7 +177,7 @@ export class StoreReads {
   readFirst(range: KeyInterval, limit: number, options: ReadOptions): Entry[] | undefined {
     const tree = this.#treeToRead(range.gte, options);
     const timestamp = this.#timestampOf(options);
-    if (!this.#shortRange.isOn) return undefined;
+    if (!this.#shortRange.isOn || this.#visibleParts(tree, range, timestamp)) return undefined;
     this.#shortRange.noteTaken();
     return this.#short.read(tree, range, limit, timestamp);
   }
@@ -217,12 +220,16 @@ export class StoreReads {
         isAwaited: options.holdsLocks === true || options.isNewest === true,
         requireOpen: this.#requireOpen,
       };
-      scan = new Scan(source, options, snapshot.timestamp);
-      for (;;) {
-        const batch = await scan.next(isLent).catch(tellClosed);
-        if (batch.count === 0) return;
-        yield batch;
-        this.#requireOpen();
+      let limit = options.limit ?? Infinity;
+      for (const part of this.#visibleParts(tree, options, snapshot.timestamp) ?? [options]) {
+        scan = new Scan(source, part === options ? part : { ...part, limit }, snapshot.timestamp);
+        for (;;) {
+          const batch = await scan.next(isLent).catch(tellClosed);
+          if (batch.count === 0) break;
+          limit -= batch.count;
+          yield batch;
+          this.#requireOpen();
+        }
       }
     } finally {
       this.#gatherers.giveBack(gatherer);
@@ -253,6 +260,20 @@ export class StoreReads {
     requireBytes("key", key);
     checkKeySize(key.length);
     return this.#forest.treeOfUsers(options.tree ?? MAIN_TREE).state;
+  }
+
+  /** Rule 2 of dropped-spaces.ts, for one key. */
+  #isDropped(tree: TreeState, key: Uint8Array, options: ReadOptions): boolean {
+    const { dropped } = this.#forest;
+    if (dropped.count === 0 || tree.treeId !== MAIN_TREE) return false;
+    return dropped.timestampOf(key) <= this.#timestampOf(options);
+  }
+
+  /** The same rule for a range. Returns `undefined` if nothing in the range is hidden. */
+  #visibleParts(tree: TreeState, range: ScanRange, timestamp: Timestamp): ScanRange[] | undefined {
+    const { dropped } = this.#forest;
+    if (dropped.count === 0 || tree.treeId !== MAIN_TREE) return undefined;
+    return dropped.visibleParts(range, timestamp);
   }
 
   #timestampOf(options: ReadOptions): Timestamp {

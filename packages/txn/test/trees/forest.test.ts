@@ -2,7 +2,8 @@ import { Probe } from "@kvs/btree";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
-import { CATALOG_TREE, encodeTreeEntry } from "../../src/trees/forest.ts";
+import { CATALOG_TREE } from "../../src/base/batch-format.ts";
+import { encodeTreeEntry } from "../../src/trees/forest.ts";
 import { openEngine } from "../../src/store/open-store.ts";
 import { repeatUntilDone } from "../../src/log/mini-transaction.ts";
 import { resolveStoreOptions } from "../../src/store/store-options.ts";

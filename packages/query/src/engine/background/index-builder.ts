@@ -29,7 +29,7 @@ import { IndexChanges } from "../../indexes/index-changes.ts";
 import { namesOf } from "../../indexes/indexed-members.ts";
 import type { Index } from "../../indexes/index-kind.ts";
 import { progressAt, progressKey, rowKeyOfEntry, writeFieldKey } from "../../indexes/index-rows.ts";
-import { versionRowRemovals } from "../../indexes/version-floors.ts";
+import { canDropSpaces, forgetDropped, hasDropped } from "../../indexes/space-drops.ts";
 import { type DocumentChange } from "../../rows/write-parts.ts";
 import { EXPIRY_MS, type ExpirySchedule } from "./expiry-schedule.ts";
 import { type BuildOutcome, type PassSteps, SortedPass } from "./sorted-pass.ts";
@@ -50,6 +50,8 @@ const SHORT_SLICE_ROWS = 5;
 const SHORT_RUN_ROWS = 10;
 /** The pause after a catalog was found that is not durable. */
 const DOUBT_MS = 10;
+/** How often the format is checked while it is too old for dropping a space. */
+const FORMAT_CHECK_MS = 1000;
 /** Failed builds that a catalog remembers. */
 const FAILURES_MAX = 8;
 /** The errors of a commit with too many entries, or too many bytes. */
@@ -68,11 +70,11 @@ export interface UpkeepDependencies {
 }
 
 /**
- * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
- * dropped ones and of a dropped collection, removing expired documents. `IndexPacker` builds the packed indexes.
+ * The work that the indexes of one collection need in the background, a slice at a time: building, forgetting
+ * dropped ones and a dropped collection, removing expired documents. `IndexPacker` builds the packed indexes.
  * All that it knows is in the store, so any leader goes on where the last stopped.
  *
- *   building ──all documents done──▶ ready ──dropIndex──▶ dropping ──all rows removed──▶ gone
+ *   building ──all documents done──▶ ready ──dropIndex──▶ dropping ──space-drops.ts──▶ gone
  *       └───────────dropIndex, or a document does not fit─────▲
  *
  * 1. From `building` on, every write keeps the entries of the documents that it changes.
@@ -103,8 +105,6 @@ export class IndexBuilder extends ManyFields {
   #pass: PassSteps<BuildOutcome> | undefined;
   #runsMax = 1;
   #growth = GROWTH;
-  /** Up to where a dropped space is empty. Starting at its head each time would pass all that was removed. */
-  #removed: { readonly space: number; readonly key: Uint8Array } | undefined;
   /** Whether the collection was dropped, and nothing is left of it. */
   isGone = false;
 
@@ -129,7 +129,8 @@ export class IndexBuilder extends ManyFields {
   async step(): Promise<number | undefined> {
     if (this.isGone) return undefined;
     await this.#rows.budget.wait();
-    const { indexes, version, entry } = await this.#catalogs.current(this.#space);
+    const catalog = await this.#catalogs.current(this.#space);
+    const { indexes, version, entry } = catalog;
     if (version > this.#rows.publishedTs) {
       // A full disk has left the catalog in doubt, and walks do not see the rows that were written just before it.
       await this.#rows.write([], () => [], undefined, UNORDERED); // ends when they are durable, or says why not
@@ -137,12 +138,18 @@ export class IndexBuilder extends ManyFields {
     }
     const building = indexes.find(({ state, packed }) => state === "building" && !packed);
     if (building?.space !== this.#builtSpace) await this.abandonPass();
-    const dropping = indexes.find(({ state }) => state === "dropping");
     // A build may be waiting for a lock, or for the room that a dropped index takes.
-    if (dropping !== undefined) await this.#remove(dropping);
-    else if (building !== undefined) await this.#buildOrFail(building);
-    if ((building ?? dropping) !== undefined) return 0;
-    return entry.isDropped ? this.#removeDocuments() : this.#expireAll(indexes);
+    if (hasDropped(entry) && (await canDropSpaces(this.#rows))) {
+      const isForgotten = await forgetDropped(this.#rows, this.#catalogs, catalog);
+      this.isGone = isForgotten && entry.isDropped === true;
+      return this.isGone ? undefined : 0;
+    }
+    if (building !== undefined) {
+      await this.#buildOrFail(building);
+      return 0;
+    }
+    const delayMs = await this.#expireAll(indexes.filter(({ state }) => state !== "dropping"));
+    return delayMs ?? (hasDropped(entry) ? FORMAT_CHECK_MS : undefined);
   }
 
   async #expireAll(indexes: readonly Index[]): Promise<number | undefined> {
@@ -295,40 +302,6 @@ export class IndexBuilder extends ManyFields {
       return { catalog: current, mutations, secondary };
     });
     return count;
-  }
-
-  async #remove({ space, state }: Index): Promise<void> {
-    assert(state === "dropping", "only a dropped index loses its rows");
-    if (await this.#removeSlice(space)) return;
-    await this.#catalogs.change(this.#space, (entry) => ({
-      ...entry,
-      indexes: entry.indexes.filter((each) => each.space !== space),
-    }));
-  }
-
-  async #removeDocuments(): Promise<number | undefined> {
-    const space = this.#space;
-    if (await this.#removeSlice(space)) return 0;
-    const entries = new Map([[space, undefined]]);
-    const rows = versionRowRemovals(space);
-    const keys = rows.map(({ key }) => key);
-    await this.#catalogs.changeAll({ spaces: [space], keys }, async () => ({ entries, rows }));
-    this.isGone = true;
-    return undefined;
-  }
-
-  /** Nobody else writes the rows of a dropped space, so they need no locks. Returns whether there were any. */
-  async #removeSlice(space: number): Promise<boolean> {
-    const { gte, lt } = rowRange(space, undefined, undefined);
-    const slice = await this.#slice({
-      gte: this.#removed?.space === space ? this.#removed.key : gte,
-      lt,
-    });
-    if (slice.length === 0) return false;
-    const mutations = slice.map(({ key }): Mutation => ({ type: "delete", key }));
-    await this.#rows.write([], () => mutations, undefined, UNORDERED);
-    this.#removed = { space, key: slice.at(-1)!.key };
-    return true;
   }
 
   /** Removes a slice of the documents that have expired. Returns whether there were any. */

@@ -52,6 +52,7 @@ import {
   listKey,
   readListed,
 } from "../../indexes/space-list.ts";
+import { dropMarkers } from "../../indexes/space-drops.ts";
 import { type DocumentChange, requireOpen } from "../../rows/write-parts.ts";
 
 /** How often `replace` looks whether the indexes are built. */
@@ -98,7 +99,7 @@ interface Removal {
  * Creates, changes, declares, renames, replaces and drops the collections of one database.
  *
  * 1. Documents and indexes belong to a space, and only the list of spaces has names. So a rename writes two rows.
- * 2. A drop takes the name from its space and marks the catalog. `IndexBuilder` frees the rows afterwards.
+ * 2. A drop takes the name from its space and marks the catalog. space-drops.ts has the rows freed.
  * 3. The keys of a database are removed in place, in several commits. Only the last commit of such a drop has the number of
  *    its request. The others ask whether another copy came first, or a late one would remove what was written after the answer.
  */
@@ -455,11 +456,14 @@ export class CollectionService {
       }
       const entries = new Map<number, CatalogEntry>();
       const rows: Mutation[] = [];
+      const markers: Mutation[] = [];
       const renamed: string[] = [];
       for (const [at, outcome] of (await decide(found)).entries()) {
         const { listed, entry } = outcome;
         if (outcome.incoming !== undefined) entries.set(incoming!, outcome.incoming);
         if (entry !== undefined) entries.set(spaces[at]!, entry);
+        if (entry?.isDropped === true)
+          markers.push(...(await dropMarkers(this.#rows, spaces[at]!, entry)));
         if (listed === undefined) continue;
         rows.push({ type: "put", key: keys[at]!, value: encodeDocument(listed as DocumentObject) });
         renamed.push(names[at]!);
@@ -474,7 +478,7 @@ export class CollectionService {
         list.forget(database, renamed, decided);
         if (incoming !== undefined) list.catalogs.release(incoming);
       };
-      return { entries, rows, proposing };
+      return { entries, rows: [...markers, ...rows], proposing };
     };
     const locked = { spaces: [...spaces, incoming].filter((space) => space !== undefined), keys };
     return list.catalogs.changeAll(locked, evaluate, write, onCommit);

@@ -22,9 +22,11 @@ import { BackgroundTask } from "../../rows/background-task.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";
+import { canDropSpaces, dropMarkers, hasDropped } from "../../indexes/space-drops.ts";
 import { showValue } from "../../language/show-value.ts";
 import {
   type Catalog,
+  type CatalogChanges,
   type CatalogEntry,
   type Catalogs,
   type StoredIndex,
@@ -126,13 +128,12 @@ export class IndexService {
     };
   }
 
-  /** Waits until the rows of the collections and indexes that were dropped so far are deleted, or that has failed. */
+  /** Waits until the store knows of all spaces that were dropped so far, unless it cannot be told. */
   async untilDropsEnd(): Promise<void> {
     for (const [space, task] of Array.from(this.#tasks)) {
       while (!this.#isStopped && this.#tasks.has(space) && task.failure === undefined) {
         const { entry } = await this.#catalogs.current(space);
-        if (entry.isDropped !== true && entry.indexes.every(({ state }) => state !== "dropping"))
-          break;
+        if (!hasDropped(entry) || !(await canDropSpaces(this.#rows))) break;
         await sleep(this.#rows.clock, DROP_LOOK_MS);
       }
     }
@@ -264,12 +265,16 @@ export class IndexService {
     return whileMoved(async () => {
       const space = await this.#spaces.find(database, "collection", collection);
       if (space === undefined) return false;
-      const without = (entry: CatalogEntry): CatalogEntry | undefined => {
+      const without = async (): Promise<CatalogChanges> => {
+        const entry = await this.#catalogs.newest(space);
         this.#spaces.requireNamed(space, collection);
         const named = living(entry).filter(({ definition }) => definition.name === name);
-        return named.length === 0 ? undefined : withDropped(entry, named);
+        if (named.length === 0) return { entries: new Map() };
+        const changed = withDropped(entry, named);
+        const rows = await dropMarkers(this.#rows, space, changed);
+        return { entries: new Map([[space, changed]]), rows };
       };
-      return this.#catalogs.change(space, without, write, onCommit);
+      return this.#catalogs.changeAll({ spaces: [space], keys: [] }, without, write, onCommit);
     });
   }
 

@@ -185,14 +185,17 @@ test("a rename waits for a prepared transaction that writes the collection", () 
 
 test("a large drop hides the collection at once, and frees its rows later", () =>
   withThings(newStorage(), async (opened) => {
-    const { database, things, store } = opened;
+    const { database, things, store, environment } = opened;
     await fill(database, "things", 15_000);
+    const { dataBytes } = store.stats();
 
     expect(await things.drop()).toBe(true);
 
-    expect(await rowsIn(store, FIRST_SPACE, 1000)).toBeGreaterThan(10_000);
+    expect(store.stats().dataBytes).toBe(dataBytes);
     expect(await contentOf(database)).toBe("");
     expect(await rowsWhenFreed(opened, 0)).toBe(0);
+    await sleep(environment.clock, 1000);
+    expect(store.stats().dataBytes).toBeLessThan(dataBytes / 10);
   }));
 
 test.each(["createCollection", "changeCollection"] as const)(

@@ -86,9 +86,11 @@ const STEPS: readonly (readonly [
   share: number,
   step: (script: Script, planned: readonly PlannedMutation[]) => Promise<unknown>,
 ])[] = [
-  [41, (script, planned) => script.batch(planned)],
+  [36, (script, planned) => script.batch(planned)],
   [2, (script, planned) => script.load(LOADED[planned.length % LOADED.length]!, planned)],
   [2, (script, planned) => Promise.all([script.load(LOADED[0]!, planned), script.checkpoint()])],
+  [3, (script, planned) => script.fillAndDrop(planned).then(() => script.rest())],
+  [2, (script, planned) => script.fillAndDrop(planned)],
   [15, (script, planned) => script.together(planned.slice(0, 8))],
   [8, (script) => script.checkpoint()],
   [6, (script, planned) => Promise.all([script.checkpoint(), script.batch(planned)])],

@@ -1,6 +1,9 @@
+import { ByteReader, ByteWriter, FORMAT_25 } from "@kvs/codec/internal";
 import { type Environment, type TestHooks, KvsError, assert, isKvsError } from "@kvs/env/internal";
-import { type Mutation, Store, type StoreOptions } from "@kvs/txn";
+import { type Mutation, Store, type StoreOptions, dropSpace, encodeBatch } from "@kvs/txn/internal";
 import { type HotCopies } from "./hot-copies.ts";
+import { toKeyBytes, toModelKey } from "./model-key.ts";
+import { prefixOf } from "./spaces.ts";
 import { type ModelMutation, type StoreModel } from "./store-model.ts";
 import { valueOf } from "./values.ts";
 
@@ -93,6 +96,19 @@ export class ModelledStore {
     assert(this.model.submit(noted) === number, "batches are numbered in their order");
     await this.#note(number, this.store.batch(mutations));
     return number;
+  }
+
+  /** Drops a space, also a second time, if the format allows. The model deletes each of its keys. */
+  async drop(space: number): Promise<void> {
+    const { store, model } = this;
+    if (store.format < FORMAT_25) return;
+    model.firstLiveSpace = Math.max(model.firstLiveSpace, space + 1);
+    const prefix = prefixOf(space);
+    const keys = model.keys(MAIN).filter((key) => key.startsWith(toModelKey(prefix)));
+    const writer = new ByteWriter();
+    encodeBatch(writer, [dropSpace(new ByteReader(prefix).u32be())]);
+    const deletes = keys.map((key) => ({ tree: MAIN, key: toKeyBytes(key), value: undefined }));
+    await this.#note(model.submit(deletes), store.propose(writer.toBytes()));
   }
 
   /**

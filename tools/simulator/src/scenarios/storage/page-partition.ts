@@ -66,6 +66,7 @@ class PartitionReader {
     }
     const roots: [tree: number, root: number][] = [];
     this.#walk(CATALOG_TREE, this.#u32(header + 120), (value) => {
+      if (value.length === 0) return; // the marker of a dropped space
       const [tree, at] = varint(value, 0);
       roots.push([tree, varint(value, at)[0]]);
     });

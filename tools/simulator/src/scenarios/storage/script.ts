@@ -4,6 +4,7 @@ import { type Snapshot, type StoreOptions } from "@kvs/txn";
 import { StorageViolation, auditStore, compareContent, readContent } from "./audit.ts";
 import { type ModelKey, toModelKey } from "./model-key.ts";
 import { MAIN, ModelledStore, type LifeHooks, type PlannedMutation } from "./modelled-store.ts";
+import { inSpace } from "./spaces.ts";
 import { type StoreModel } from "./store-model.ts";
 
 /** Longer than the vacuum waits. */
@@ -110,6 +111,13 @@ export class Script {
     } catch (error) {
       if (!isKvsError(error, "TXN_TREE_NOT_EMPTY")) throw error;
     }
+  }
+
+  /** Writes these rows into two neighbouring spaces, and drops the first. */
+  async fillAndDrop(planned: readonly PlannedMutation[]): Promise<void> {
+    const space = this.#options.model.firstLiveSpace;
+    await this.batch(planned.flatMap((each) => [inSpace(space, each), inSpace(space + 1, each)]));
+    await this.store.drop(space);
   }
 
   /** Lets time pass, so that what nobody needs is cleared away. */

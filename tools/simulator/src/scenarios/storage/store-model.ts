@@ -56,6 +56,8 @@ export interface Allowance {
  * and after any crash, the store holds a prefix of them.
  */
 export class StoreModel {
+  /** A drop of each space below this one was submitted, so nobody may write there any more. */
+  firstLiveSpace = 0;
   readonly #batches: ModelBatch[] = [];
   readonly #trees = new Map<string, Map<ModelKey, Write[]>>();
   /** Tree → batch that made it. */

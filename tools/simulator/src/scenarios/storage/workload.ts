@@ -15,6 +15,7 @@ import {
 } from "./audit.ts";
 import { type HotCopies } from "./hot-copies.ts";
 import { MAIN, type ModelledStore, type PlannedMutation } from "./modelled-store.ts";
+import { inSpace } from "./spaces.ts";
 import { type Allowance, type StoreModel } from "./store-model.ts";
 import { type StoreKnobs, keyOf } from "./store-knobs.ts";
 
@@ -113,6 +114,7 @@ export class Workload {
     else if (choice < 0.065 && this.#open.store.format < BASELINE_FORMAT) await this.#convert();
     else if (choice < 0.065) await this.#openTree(pick(random, TREE_NAMES));
     else if (choice < 0.075) await this.#load(random);
+    else if (choice < 0.105) await this.#open.drop(this.#drawRecentSpace(random));
     else {
       const planned = this.#drawBatch(random);
       if (this.#options.onBatch(planned)) await this.#open.batch(planned);
@@ -172,6 +174,7 @@ export class Workload {
     const count = isOne ? 1 : 1 + random.below(mutationsMax);
     const trees = this.#open.model.treesAt(this.#model.acknowledged);
     const planned: PlannedMutation[] = [];
+    const space = random.chance(0.4) ? this.#model.firstLiveSpace + random.below(2) : undefined;
     for (let at = 0; at < count; at++) {
       const tree = random.chance(0.7) ? MAIN : pick(random, trees);
       const key = keyOf(this.#knobs, random.below(Math.max(keyCount, count)));
@@ -180,7 +183,12 @@ export class Workload {
       const bytes = count > 100 ? random.below(40) : pick(random, valueLengths);
       planned.push(isDelete ? { tree, key } : { tree, key, bytes });
     }
-    return planned;
+    return space === undefined ? planned : planned.map((each) => inSpace(space, each));
+  }
+
+  /** Mostly the oldest live space, and else the one that was dropped last. */
+  #drawRecentSpace(random: Random): number {
+    return Math.max(0, this.#model.firstLiveSpace - (random.chance(0.3) ? 1 : 0));
   }
 
   async #read(random: Random): Promise<void> {
@@ -196,7 +204,8 @@ export class Workload {
 
   async #get(random: Random): Promise<void> {
     const tree = this.#drawTree(random);
-    const key = keyOf(this.#knobs, random.below(this.#knobs.keyCount));
+    const plain = { key: keyOf(this.#knobs, random.below(this.#knobs.keyCount)) };
+    const { key } = random.chance(0.3) ? inSpace(this.#drawRecentSpace(random), plain) : plain;
     const options = { tree: this.#open.treeOf(tree) };
     const { acknowledged } = this.#model;
     const isSync = random.chance(0.3);
