@@ -15,7 +15,7 @@ import {
 } from "@kvs/btree/internal";
 import { type Wal } from "@kvs/wal";
 import { BatchReader, CATALOG_TREE, MAIN_TREE, MUTATION_DELETE } from "../base/batch-format.ts";
-import { spacesDroppedBy } from "../base/space-drop.ts";
+import { spaceDroppedBy, spacesDroppedBy } from "../base/space-drop.ts";
 import type { CommitStream } from "./commit-stream.ts";
 import { type ActiveBatch, NO_START } from "../log/engine-record.ts";
 import { type Forest, type TreeHandle } from "../trees/forest.ts";
@@ -195,6 +195,7 @@ export class BatchApplication extends ManyFields {
   /** Inserts the next rows together if enough of them belong to one leaf. Returns their number. */
   #insertBulk(): number {
     const batch = this.#batch;
+    if (batch.tree === CATALOG_TREE) return 0; // `#beginRow` must see each marker of a drop
     if (batch.remaining < BULK_ROWS_MIN || batch.remaining > this.#bulkResumesAt) return 0;
     const { mini, horizon, shortcuts } = this.#deps;
     if (!shortcuts["bulk-insert"].isOn) return 0;
@@ -236,7 +237,11 @@ export class BatchApplication extends ManyFields {
     const { forest, mini } = this.#deps;
     const { owner } = mini;
     this.#tree = forest.tree(batch.tree);
-    if (batch.tree === CATALOG_TREE) this.#dropsSpaces = true;
+    const droppedSpace = spaceDroppedBy(batch);
+    if (droppedSpace !== undefined) {
+      this.#dropsSpaces = true;
+      mini.counts.noteDrop(this.#timestamp, droppedSpace);
+    }
     owner.tree = batch.tree;
     owner.key = batch.bytes;
     owner.keyFrom = batch.keyFrom;

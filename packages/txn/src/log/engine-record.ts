@@ -218,7 +218,7 @@ function addRowCounts(reader: ByteReader, table: RowCountTable | undefined): voi
 }
 
 function toZigzag(value: number): number {
-  return value < 0 ? -2 * value - 1 : 2 * value;
+  return value < 0 ? -2 * value - 1 : 2 * Math.abs(value);
 }
 
 function fromZigzag(value: number): number {

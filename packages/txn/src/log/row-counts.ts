@@ -5,8 +5,8 @@
  *   row ─▶ pending change ─▶ commit ─┬─▶ a new version of the prefix's count ─▶ readers, checkpoints
  *                                    └─▶ the log record that commits ─▶ recovery
  *
- * 1. Only a batch changes the live rows, and it reports each of its rows to `note`. Vacuum,
- *    compaction, splits and merges change no count.
+ * 1. Only a batch changes the live rows, and it reports each of its rows to `note`, and each
+ *    drop to `noteDrop`. Vacuum, compaction and the freeing of dropped rows change no count.
  * 2. The changes of a batch are pending until the record that commits it is written, and are stored
  *    in that record. A batch that is undone has therefore changed no count, in memory or on disk.
  * 3. Counts have versions, like rows. A version is kept while a snapshot sees it, or while it may
@@ -114,16 +114,25 @@ export class RowCounts {
   // oxlint-disable-next-line eslint/max-params -- an object for them would be made for each row
   note(ts: Timestamp, prefix: number, keyBytes: number, oldBytes: number, newBytes: number): void {
     if (oldBytes === newBytes) return;
-    const counter = this.#counterOf(prefix);
-    if (!counter.isPending) {
-      if (this.#pending.length === 0) this.#pendingFromTs = ts;
-      this.#pending.push(counter);
-      counter.isPending = true;
-    }
+    const counter = this.#pendingCounterOf(prefix, ts);
     const rows = Number(newBytes >= 0) - Number(oldBytes >= 0);
     counter.rows += rows;
     counter.keyBytes += rows * keyBytes;
     counter.valueBytes += Math.max(0, newBytes) - Math.max(0, oldBytes);
+  }
+
+  /** Notes that the batch that is being applied drops all rows of a prefix, for good. */
+  noteDrop(ts: Timestamp, prefix: number): void {
+    if (this.isOn) this.#pendingCounterOf(prefix, ts).isDropping = true;
+  }
+
+  #pendingCounterOf(prefix: number, ts: Timestamp): Counter {
+    const counter = this.#counterOf(prefix);
+    if (counter.isPending) return counter;
+    if (this.#pending.length === 0) this.#pendingFromTs = ts;
+    this.#pending.push(counter);
+    counter.isPending = true;
+    return counter;
   }
 
   /** Commits the pending changes, and appends them to the committing record if `isLogged`. */
@@ -133,6 +142,7 @@ export class RowCounts {
     if (isLogged) record.varint(pending.length);
     while (pending.length > 0) {
       const counter = pending.pop()!;
+      if (counter.isDropping) counter.drop(timestamp);
       if (isLogged) writeRowCount(record, counter.prefix, counter);
       counter.commit(this.#pendingFromTs, timestamp, this.#isSeen);
     }
@@ -197,12 +207,14 @@ interface Version {
 class Counter implements RowCount {
   readonly prefix: number;
   isPending = false;
+  isDropping = false;
   rows = 0;
   keyBytes = 0;
   valueBytes = 0;
   /** Oldest first. The last one has no end. */
   #versions: Version[];
   #pruneAtLength: number = SPARE_VERSIONS;
+  #droppedTs: Timestamp = Infinity;
 
   constructor(prefix: number, fromTs: Timestamp) {
     this.prefix = prefix;
@@ -245,16 +257,27 @@ class Counter implements RowCount {
     if (this.#versions.length >= this.#pruneAtLength) this.prune(isSeen);
   }
 
+  /** Makes the pending change one that leaves no rows. Call it in the turn of the commit. */
+  drop(timestamp: Timestamp): void {
+    const { rows, keyBytes, valueBytes } = this.newest;
+    this.rows = -rows;
+    this.keyBytes = -keyBytes;
+    this.valueBytes = -valueBytes;
+    this.#droppedTs = Math.min(this.#droppedTs, timestamp);
+  }
+
   clearPending(): void {
+    this.isDropping = false;
     this.isPending = false;
     this.rows = 0;
     this.keyBytes = 0;
     this.valueBytes = 0;
   }
 
-  /** Adds the difference between `actual` and `followed` to every version. */
+  /** Adds the difference between `actual` and `followed` to every version before a drop. */
   shift(actual: RowCount, followed: RowCount): void {
     for (const version of this.#versions) {
+      if (version.fromTs >= this.#droppedTs) return;
       version.rows += actual.rows - followed.rows;
       version.keyBytes += actual.keyBytes - followed.keyBytes;
       version.valueBytes += actual.valueBytes - followed.valueBytes;

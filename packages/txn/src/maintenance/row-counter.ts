@@ -114,10 +114,13 @@ export class RowCounter {
     const cursor = new Cursor(forest.tree(MAIN_TREE).state, pager);
     cursor.place(new Probe().set(new Uint8Array(0), 0, NEWEST_VERSION));
     const walk = new CountingWalk(cursor, timestamp);
+    // The store forgets a drop once its rows are freed, which may happen during the walk.
+    const dropped = forest.dropped.droppedBy(timestamp);
     do {
       await budget.wait();
       beforeStep();
     } while (await pager.attempt(() => walk.step()));
+    for (const space of dropped) walk.counts.delete(space);
     return walk.counts;
   }
 }

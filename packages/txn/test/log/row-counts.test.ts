@@ -5,6 +5,7 @@ import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 
 import { encodeBatch } from "../../src/base/batch-format.ts";
+import { dropSpace } from "../../src/base/space-drop.ts";
 import { type Mutation, type Snapshot, Store, type StoreOptions } from "../../src/index.ts";
 import { type RowCount } from "../../src/log/engine-record.ts";
 import { RowCounts, prefixOf } from "../../src/log/row-counts.ts";
@@ -215,6 +216,42 @@ test("a store without counts is counted in the background while batches change i
 
   await withStore(storage, (store) => expectExact(store));
 });
+
+test.each([
+  ["known", true],
+  ["being counted", false],
+])(
+  "a drop empties a count that is %s, except for an older snapshot",
+  async (_state, countsRows) => {
+    const storage = newStorage();
+    const rows = [...ascending("aaaa", 3000, "v".repeat(600)), put("bbbb1", "1")];
+    await withStore(storage, (store) => store.batch(rows), { store: { countsRows } });
+
+    await withStore(
+      storage,
+      async (store, environment) => {
+        const before = store.snapshot();
+        // So many ascending markers would otherwise be inserted in bulk.
+        const space = prefixOf(bytes("aaaa"), 0, 4);
+        const markers = Array.from({ length: 100 }, (_, at) => dropSpace(space - 99 + at));
+        using noteDrop = vi.spyOn(RowCounts.prototype, "noteDrop");
+        using complete = vi.spyOn(RowCounts.prototype, "complete");
+        await store.propose(encodedAsIs(markers));
+        await untilCounted(store, environment);
+        const droppedAt = noteDrop.mock.invocationCallOrder.at(-1)!;
+        expect(complete.mock.invocationCallOrder.some((at) => at > droppedAt)).toBe(!countsRows);
+
+        expect(countOf(store, "aaaa", before)?.rows).toBe(3000);
+        expect(countOf(store, "aaaa")).toEqual({ rows: 0, keyBytes: 0, valueBytes: 0 });
+        await store.batch([put("bbbb2", "1")]);
+        if (!countsRows) await store.checkpoint();
+      },
+      { store: { countsRows: true } },
+    );
+
+    await withStore(storage, (store) => expectExact(store));
+  },
+);
 
 test("in format 24, counts survive a close, and are rebuilt after a crash", async () => {
   const storage = newStorage();
