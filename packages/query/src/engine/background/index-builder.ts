@@ -3,7 +3,6 @@ import {
   type KvsError,
   ManyFields,
   type TestHooks,
-  assert,
   isKvsError,
   withoutCode,
 } from "@kvs/env/internal";
@@ -11,7 +10,6 @@ import {
   type Entry,
   type Evaluation,
   type KeyInterval,
-  type Mutation,
   type ScanRange,
   UNORDERED,
 } from "@kvs/txn/internal";

@@ -1,6 +1,6 @@
 import { compareBytes, encodeValueKey } from "@kvs/codec";
 import { KvsError, type Random, createRandom, isKvsError, sleep } from "@kvs/env";
-import { BatchReader, type Store } from "@kvs/txn/internal";
+import { BatchReader, MAIN_TREE, type Store } from "@kvs/txn/internal";
 import { expect, test, vi } from "vitest";
 import { FIRST_SPACE, keyOfRow, rowKey, rowRange, spaceOfRow } from "../../../src/rows/rows.ts";
 import { progressKey } from "../../../src/indexes/index-rows.ts";
@@ -449,7 +449,7 @@ function recordEntries({ store }: Opened): Uint8Array[][] {
   store.onBatch((batch) => {
     const keys: Uint8Array[] = [];
     for (const row = new BatchReader().reset(batch!); row.next();)
-      keys.push(batch!.slice(row.keyFrom, row.keyTo));
+      if (row.tree === MAIN_TREE) keys.push(batch!.slice(row.keyFrom, row.keyTo));
     const entries = keys.filter((key) => spaceOfRow(key) > FIRST_SPACE && keyOfRow(key)[0] !== 0);
     if (entries.length > 0) batches.push(entries);
   });
