@@ -323,10 +323,9 @@ test("the limits of an account replace the defaults, and act on open connections
     const onEvent = (event: ClientEvent): void => {
       if (event.type === "disconnected") ended.push(event.reason);
     };
-    const apps = [
-      await world.connect({ apiKey, ...PLAIN }),
-      await world.connect({ apiKey, onEvent, ...PLAIN }),
-    ];
+    const older = await world.connect({ apiKey, ...PLAIN });
+    await older.kv.get(0); // it reaches the leader first, so the other connection is the newest
+    const apps = [older, await world.connect({ apiKey, onEvent, ...PLAIN })];
     const seconds = (clients: readonly Database[]): Promise<number> =>
       secondsOf(world, () =>
         Promise.all(clients.flatMap((db) => range(20).map((at) => db.kv.get(at)))),
