@@ -210,6 +210,7 @@ test("a store's transactions refuse wrong arguments and wrong results of evaluat
       "prioritize",
       "watch",
       "writeUnlocked",
+      "writeWhileIdle",
       "observeWrites",
       "observeSpaces",
       "preparedIn",

@@ -66,11 +66,19 @@ export const mutants = [
     tests: { [BUILDER]: "a run has the entries of documents that are" },
   },
   {
-    id: "indexes.build-overwrites-twin",
-    breaks: "a unique build overwrites the entry that another document has for the same key",
+    id: "indexes.build-ignores-twin",
+    breaks: "a unique build skips an entry whose key another document has",
     file: "packages/query/src/engine/background/sorted-pass.ts",
-    find: "await this.#withoutStored(unchanged)",
-    replace: "unchanged",
+    find: "if (compareBytes(entry.value, batch.value(at)) !== 0) this.#leaveOutClash(entry);",
+    replace: "",
+    tests: { [BUILDER]: "a unique build fails for a twin that is inserted" },
+  },
+  {
+    id: "indexes.build-trusts-old-search",
+    breaks: "a unique build overwrites a key that was taken while it searched the index",
+    file: "packages/query/src/engine/background/sorted-pass.ts",
+    find: " || rows.publishedTs !== publishedTs",
+    replace: "",
     tests: { [BUILDER]: "a unique build fails for a twin that is inserted" },
   },
   {

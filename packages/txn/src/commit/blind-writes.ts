@@ -1,8 +1,8 @@
 /**
  * Blind writes are puts that read nothing. They cannot conflict with each other, and the commit log
  * keeps their order, so they take no lock and no entry in the conflict window. When another write
- * or a transaction begins, `lockAll` gives them both. The batches of direct-writes.ts are blind
- * writes of several keys.
+ * or a transaction begins, `lockAll` gives them both. The batches of direct-writes.ts and of
+ * `Transactions.writeWhileIdle` are blind writes of several keys.
  *
  *   proposed ─────────────────────▶ committed: answered ──────────────────▶ published
  *       └── another asks for a lock, proposes, begins or watches ──▶ locked ──┘
@@ -12,7 +12,7 @@
  * and the commit log needs no wait. Raft reports the commit before the apply, unless applying lags.
  *
  * 1. A blind write begins only while no transaction is open or prepared, no `WriteWatch` is open,
- *    and nobody holds or guards its key.
+ *    and nobody holds or guards its key. `writeWhileIdle` allows watches, which may then miss it.
  * 2. `lockAll` comes before every request for a lock, and every new entry or reader of the window.
  *    So the keys are still free then, the window stays in the order of the proposals, and all
  *    others find what they would have found had these writes locked from the start.
@@ -21,7 +21,7 @@
  *    transaction could miss it.
  */
 import { type KvsError, assert } from "@kvs/env/internal";
-import { MAIN_TREE } from "../base/batch-format.ts";
+import { BatchReader, MAIN_TREE } from "../base/batch-format.ts";
 import type { CommitListener } from "../store/commit-log.ts";
 import type { CommitPipeline } from "./commit-pipeline.ts";
 import type { Timestamp } from "../base/timestamp.ts";
@@ -135,6 +135,14 @@ export class BlindWrite implements CommitListener {
     this.#pipeline.endBlind(this, undefined, error);
     if (!this.#isAnswered) this.#answer.reject(error);
   }
+}
+
+/** The lock keys of the rows of a batch. */
+export function lockKeysOf(batch: Uint8Array): string[] {
+  const lockKeys: string[] = [];
+  for (const row = new BatchReader().reset(batch); row.next();)
+    lockKeys.push(lockKeyOf(row.tree, batch.subarray(row.keyFrom, row.keyTo)));
+  return lockKeys;
 }
 
 function isInFlight({ isEnded }: BlindWrite): boolean {

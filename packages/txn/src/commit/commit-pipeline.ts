@@ -80,7 +80,7 @@ import {
   InFlightWrites,
   UNORDERED,
 } from "./autocommit-write.ts";
-import { BlindWrite, BlindWrites } from "./blind-writes.ts";
+import { BlindWrite, BlindWrites, lockKeysOf } from "./blind-writes.ts";
 import {
   type ConflictWindow,
   type FoundConflict,
@@ -752,6 +752,22 @@ export class CommitPipeline {
     const keys = NO_KEYS;
     const commit = { batch, keys, number, dependency: undefined, history: undefined, listener };
     log.appendBlind(withSpans(commit, span));
+    return listener.answer;
+  }
+
+  /** Appends a batch as a blind write. No transaction may be open, and no key locked. */
+  commitBlind(batch: Uint8Array): Promise<Timestamp> {
+    const listener = new BlindWrite(this, () => lockKeysOf(batch), this.inFlight.begin());
+    this.blindWrites.add(listener);
+    const keys = NO_KEYS;
+    this.#addChanges({
+      batch,
+      keys,
+      number: undefined,
+      dependency: undefined,
+      history: undefined,
+      listener,
+    });
     return listener.answer;
   }
 

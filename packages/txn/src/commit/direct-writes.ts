@@ -12,14 +12,12 @@
 import { type Clock, assert, isKvsError, sleep } from "@kvs/env/internal";
 import { BatchReader, MUTATION_DELETE, type Mutation } from "../base/batch-format.ts";
 import { WAITING_BATCH_BYTES, WAITING_BYTES_MAX, overloadedError } from "../apply/batch-queue.ts";
-import { type CommitLog, NO_KEYS } from "../store/commit-log.ts";
 import type { CommitPipeline } from "./commit-pipeline.ts";
 import type { Timestamp } from "../base/timestamp.ts";
 import type { LoadResult } from "../apply/tree-loader.ts";
-import { BlindWrite } from "./blind-writes.ts";
 import type { ConflictWindow } from "../isolation/conflict-window.ts";
 import { lockTimeoutError } from "../isolation/lock-error.ts";
-import { lockKeyIn, treeOfLockKey } from "../isolation/lock-key.ts";
+import { treeOfLockKey } from "../isolation/lock-key.ts";
 import type { LockOwner, LockTable } from "../isolation/lock-table.ts";
 import { describeLockKey } from "../isolation/transaction-error.ts";
 import { LOCK_TIMEOUT_MS_DEFAULT } from "../isolation/transaction-options.ts";
@@ -31,7 +29,6 @@ const LOAD_POLL_MS = 2;
 export interface DirectWritesDependencies {
   readonly clock: Clock;
   readonly source: { readonly publishedTs: Timestamp };
-  readonly log: CommitLog;
   readonly pipeline: CommitPipeline;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
@@ -108,28 +105,12 @@ export class DirectWrites {
 
   #commit(batch: Uint8Array): Promise<Timestamp> {
     const { pipeline, locks, order, isUnobserved } = this.#deps;
-    if (order?.isEmpty === true && locks.isEmpty && isUnobserved()) return this.#commitBlind(batch);
+    if (order?.isEmpty === true && locks.isEmpty && isUnobserved())
+      return pipeline.commitBlind(batch);
     const mutations = mutationsOf(batch);
     const committed = pipeline.write({ keys: mutations, readsNothing: true }, () => mutations);
     void this.#track(committed);
     return committed.then((version) => version ?? this.#deps.source.publishedTs);
-  }
-
-  #commitBlind(batch: Uint8Array): Promise<Timestamp> {
-    const { pipeline, log } = this.#deps;
-    const lockKeys = (): string[] => mutationsOf(batch).map(lockKeyIn);
-    const listener = new BlindWrite(pipeline, lockKeys, pipeline.inFlight.begin());
-    pipeline.blindWrites.add(listener);
-    const keys = NO_KEYS;
-    log.append({
-      batch,
-      keys,
-      number: undefined,
-      dependency: undefined,
-      history: undefined,
-      listener,
-    });
-    return listener.answer;
   }
 
   async #loadLocked(tree: number, load: () => Promise<LoadResult>): Promise<LoadResult> {

@@ -11,6 +11,7 @@ import {
   scheduleUpkeep,
   shortcutsOf,
   sleep,
+  assert,
   requireBytes,
 } from "@kvs/env/internal";
 import { MAIN_TREE } from "../base/batch-format.ts";
@@ -191,7 +192,7 @@ export class Transactions extends ManyFields {
         ? undefined
         : new RewriteMemory(memory, clock, this.#locks);
     this.#pipeline = this.#makePipeline(log);
-    this.directWrites = this.#makeDirectWrites(log);
+    this.directWrites = this.#makeDirectWrites();
     this.#context = this.#makeContext();
     this.#prepared =
       tree === undefined
@@ -497,6 +498,30 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
+   * Whether no transaction is open or prepared, no key is locked, and no write is in doubt.
+   */
+  get isIdle(): boolean {
+    this.#pipeline.lockBlindWrites();
+    const hasTransactions = this.#open.size + (this.#prepared?.count ?? 0) > 0;
+    return !hasTransactions && this.#locks.isEmpty && !this.isInDoubt;
+  }
+
+  /**
+   * Internal to KVS.
+   * Commits a batch in a turn in which `isIdle` is true. Other writes and transactions find its
+   * keys locked and written, but that costs nothing unless one of them begins. A watch may miss the
+   * keys.
+   *
+   * @param batch Must stay unchanged until the promise settles.
+   * @throws {KvsError} Commit log errors.
+   */
+  writeWhileIdle(batch: Uint8Array): Promise<Timestamp> {
+    assert(this.isIdle, "a batch skips its locks only while nobody could notice");
+    return this.#pipeline.commitBlind(batch);
+  }
+
+  /**
+   * Internal to KVS.
    * Calls `listener` with each locked key that a commit has written, or may have written, until the
    * returned function is called. The listener must not use the store.
    *
@@ -648,12 +673,11 @@ export class Transactions extends ManyFields {
     });
   }
 
-  #makeDirectWrites(log: CommitLog): DirectWrites {
+  #makeDirectWrites(): DirectWrites {
     const { source, changes } = this.#options;
     return new DirectWrites({
       clock: this.#environment.clock,
       source,
-      log,
       pipeline: this.#pipeline,
       locks: this.#locks,
       window: this.#window,

@@ -16,10 +16,11 @@
  * 4. Any writer may want a key of a unique index. So a batch locks its keys, then checks rule 2,
  *    and then looks for these keys in the index. It leaves out the document of a key that is locked
  *    by somebody else, that the index has with another value, or that precedes it in the batch.
+ *    While nobody else writes, the batch needs no locks, which would double the time of a build.
  * 5. Progress is recorded at the end. After a crash the pass is repeated. Writers have kept the
  *    entries that it has left right.
  */
-import { compareBytes, compareRanges } from "@kvs/codec/internal";
+import { ByteWriter, compareBytes, compareRanges } from "@kvs/codec/internal";
 import { assert, isKvsError } from "@kvs/env/internal";
 import {
   type Evaluation,
@@ -168,13 +169,12 @@ export class SortedPass {
   }
 
   async *#write(): PassSteps<boolean> {
-    const { rows, index, sliceRows, requireRoom } = this.#options;
+    const { index, sliceRows, requireRoom } = this.#options;
     if (this.#lastRead === undefined) return true;
     this.#doubtful.ignoreFrom(behindKey(this.#lastRead));
     const size = { entries: BATCH_TIMES * sliceRows, bytes: BATCH_BYTES };
     for await (const piece of (this.#spilled ?? this.#run!).pieces(size)) {
       await requireRoom();
-      await rows.budget.wait();
       if (!(await (index.isUnique ? this.#writeUnique(piece) : this.#writePlain(piece))))
         return false;
       if (this.#expectsFailure) yield* this.#redo();
@@ -186,6 +186,7 @@ export class SortedPass {
   /** Rule 3. */
   async #writePlain(piece: SortedEntries): Promise<boolean> {
     for (;;) {
+      await this.#options.rows.budget.wait();
       await this.#doubtful.catchUp();
       const catalog = await this.#options.catalog();
       if (catalog === undefined || this.#doubtful.isLost) return false;
@@ -204,12 +205,19 @@ export class SortedPass {
   /** Rule 4. Waiting for a lock would stall the writers of all other keys of the batch. */
   async #writeUnique(piece: SortedEntries): Promise<boolean> {
     const { rows } = this.#options;
+    await rows.budget.wait();
+    if (await this.#tryWriteWhileIdle(piece)) return true;
+    const { bytes } = piece;
     const bounds = this.#select(piece);
-    const free: Put[] = [];
+    const free: number[] = [];
+    const keys: Uint8Array[] = [];
     for (let at = 0; at < bounds.length; at += 3) {
-      const entry = putAt(piece.bytes, bounds, at);
-      if (rows.transactions.isLocked(entry.key)) this.#leaveOut(entry);
-      else free.push(entry);
+      const key = bytes.subarray(bounds[at], bounds[at + 1]);
+      if (rows.transactions.isLocked(key)) this.#leaveOut(putAt(bytes, bounds, at));
+      else {
+        keys.push(key);
+        free.push(bounds[at]!, bounds[at + 1]!, bounds[at + 2]!);
+      }
     }
     let isWritten = false;
     const evaluate = async (): Promise<Evaluation> => {
@@ -218,12 +226,29 @@ export class SortedPass {
       // The watch is also lost while a write is in doubt, whose rows a scan would not see.
       isWritten = catalog !== undefined && !this.#doubtful.isLost;
       if (catalog === undefined || !isWritten) return [];
-      const unchanged = free.filter((entry) => !this.#skips(entry));
-      return { catalog, mutations: await this.#withoutStored(unchanged), history: () => [] };
+      const absent = await this.#withoutStored(bytes, this.#select({ bytes, bounds: free }));
+      const mutations: Mutation[] = [];
+      for (let at = 0; at < absent.length; at += 3) mutations.push(putAt(bytes, absent, at));
+      return { catalog, mutations, history: () => [] };
     };
-    const keys = free.map(({ key }) => key);
     await rows.write(keys, evaluate, undefined, UNORDERED);
     return isWritten;
+  }
+
+  /** The checks of rule 4 hold without locks if nothing was written since they began. */
+  async #tryWriteWhileIdle(piece: SortedEntries): Promise<boolean> {
+    const { rows } = this.#options;
+    const { transactions, publishedTs } = rows;
+    if (!transactions.isIdle || !this.#doubtful.tryCatchUp()) return false;
+    const absent = await this.#withoutStored(piece.bytes, this.#select(piece));
+    const catalog = await this.#options.catalog();
+    if (!transactions.isIdle || rows.publishedTs !== publishedTs) return false;
+    if (catalog?.isCurrent !== true) return false;
+    if (absent.length === 0) return true;
+    const writer = new ByteWriter();
+    encodePuts(writer, piece.bytes, absent);
+    await transactions.writeWhileIdle(writer.view());
+    return true;
   }
 
   /** The bounds of the entries that rule 2 admits, each key once. */
@@ -247,33 +272,38 @@ export class SortedPass {
     return kept;
   }
 
-  /** The entries whose keys the index lacks. Their keys ascend, and are locked. */
-  async #withoutStored(entries: readonly Put[]): Promise<Put[]> {
+  /** The bounds of the entries whose keys the index lacks. The given keys ascend. */
+  async #withoutStored(bytes: Uint8Array, bounds: readonly number[]): Promise<number[]> {
     const { rows } = this.#options;
-    const absent: Put[] = [];
+    const absent: number[] = [];
     const row = new RowBytes();
+    const lte = bytes.subarray(bounds.at(-3), bounds.at(-2));
     let next = 0;
-    while (next < entries.length) {
-      const range = { gte: entries[next]!.key, lte: entries.at(-1)!.key, limit: SEARCH_ENTRIES };
+    const compareNext = (): number =>
+      compareRanges(bytes, bounds[next]!, bounds[next + 1]!, row.key, row.keyFrom, row.keyTo);
+    while (next < bounds.length) {
+      const range = { gte: putAt(bytes, bounds, next).key, lte, limit: SEARCH_ENTRIES };
       let count = 0;
       for await (const batch of rows.scan({ ...range, isLent: true, holdsLocks: true })) {
         count += batch.count;
         for (let at = 0; at < batch.count; at++) {
           batch.point(at, row);
-          while (compareWithRow(entries[next]!.key, row) < 0) absent.push(entries[next++]!);
-          if (compareWithRow(entries[next]!.key, row) > 0) continue;
-          const entry = entries[next++]!;
+          for (; compareNext() < 0; next += 3)
+            absent.push(bounds[next]!, bounds[next + 1]!, bounds[next + 2]!);
+          if (compareNext() > 0) continue;
+          const entry = putAt(bytes, bounds, next);
+          next += 3;
           if (compareBytes(entry.value, batch.value(at)) !== 0) this.#leaveOutClash(entry);
         }
       }
       if (count < SEARCH_ENTRIES) break;
       await rows.budget.wait();
     }
-    return absent.concat(entries.slice(next));
+    return absent.concat(bounds.slice(next));
   }
 
   #skips(entry: IndexEntry): boolean {
-    return !this.#doubtful.isEmpty && this.#doubtful.leaveOutIfDoubtful(this.#rowOf(entry));
+    return this.#doubtful.leaveOutIfDoubtful(this.#rowOf(entry));
   }
 
   #leaveOut(entry: IndexEntry): void {
@@ -338,8 +368,4 @@ interface Put extends IndexEntry {
 function putAt(bytes: Uint8Array, bounds: readonly number[], at: number): Put {
   const key = bytes.subarray(bounds[at], bounds[at + 1]);
   return { type: "put", key, value: bytes.subarray(bounds[at + 1], bounds[at + 2]) };
-}
-
-function compareWithRow(key: Uint8Array, row: RowBytes): number {
-  return compareRanges(key, 0, key.length, row.key, row.keyFrom, row.keyTo);
 }

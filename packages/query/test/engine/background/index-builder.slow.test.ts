@@ -319,13 +319,13 @@ test("a document stays whose date is moved while expiry waits for it", () =>
     expect(await things.count()).toBe(1);
   }));
 
-/** Has something happen after the next scan of documents has read them, before its caller gets them. */
-function afterReading(store: Store, action: () => Promise<unknown>): void {
+/** Has something happen after the next scan of a space has read its rows, before its caller gets them. */
+function afterReading(store: Store, action: () => Promise<unknown>, space = FIRST_SPACE): void {
   const scanBatches = store.scanBatches.bind(store);
   const spy = vi.spyOn(store, "scanBatches").mockImplementation(async function* (options) {
-    const isOfDocuments = options?.gte !== undefined && spaceOfRow(options.gte) === FIRST_SPACE;
+    const isOfSpace = options?.gte !== undefined && spaceOfRow(options.gte) === space;
     const batches = await collect(scanBatches(options));
-    if (isOfDocuments) {
+    if (isOfSpace) {
       spy.mockRestore();
       await action();
     }
@@ -576,15 +576,44 @@ test.each<[string, (things: Things) => Promise<unknown>]>([
   }),
 );
 
-test("a unique build fails for a twin that is inserted after the other was read", () =>
+test.each([
+  ["the documents were read", FIRST_SPACE],
+  ["the index was searched", FIRST_SPACE + 1],
+])("a unique build fails for a twin that is inserted after %s", (_, space) =>
   withThings(newStorage(), async ({ things, store }) => {
     await fill(things, 10);
-    afterReading(store, () => things.insert({ _id: "twin", u: 3 }));
+    afterReading(store, () => things.insert({ _id: "twin", u: 3 }), space);
 
     const built = things.createIndex("u", { unique: true });
 
     await expect(built).rejects.toMatchObject({ code: "DUPLICATE_KEY" });
-  }));
+  }),
+);
+
+test.each(["write", "transaction"])(
+  "a %s that begins while a unique build commits without locks gets none of its keys",
+  (kind) =>
+    withThings(newStorage(), async ({ things, database, engine: { transactions }, store }) => {
+      await fill(things, 5000);
+      const twin = { _id: "twin", u: 3 };
+      const insert = (): Promise<unknown> =>
+        kind === "write"
+          ? things.insert(twin)
+          : database.transaction((tx) => tx.collection("things").insert(twin));
+      const outcome = Promise.withResolvers<string>();
+      const writeWhileIdle = transactions.writeWhileIdle.bind(transactions);
+      vi.spyOn(transactions, "writeWhileIdle").mockImplementationOnce((batch) => {
+        const writing = writeWhileIdle(batch);
+        outcome.resolve(outcomeOf(insert()));
+        return writing;
+      });
+
+      await things.createIndex("u", { unique: true });
+
+      expect(await outcome.promise).toBe("DUPLICATE_KEY");
+      await expectIndexesWhole(store);
+    }),
+);
 
 test.each([
   ["pessimistic", "commit", "DUPLICATE_KEY", "done"],
