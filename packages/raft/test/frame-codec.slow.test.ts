@@ -139,7 +139,7 @@ function mutate(frame: Uint8Array, random: Random): Uint8Array {
 }
 
 test("a field behind those that are known is skipped, and so is a kind that is not known", () => {
-  const heartbeat = { ...drawOfType("heartbeat-response"), isWithdrawn: true };
+  const heartbeat = { ...drawOfType("heartbeat-response"), isWithdrawn: true, roomBytes: 5000 };
   const frame = encodeFrame(CLUSTER, [heartbeat]).slice();
   const start = 4 + 1 + 1 + 4; // checksum, version, cluster, length
   const longer = Uint8Array.of(...frame, 1, 2, 3);

@@ -210,6 +210,7 @@ test("MultiRaft and NetworkTransport refuse wrong options", async () => {
     ["transport.start", [new InProcessHub()], (x) => host({ transport: x })],
     ["tickMs", [...NOT_NUMBERS, 0], (tickMs) => host({ tickMs })],
     ["hasRoom", NOT_SYNCHRONOUS, (hasRoom) => host({ hasRoom })],
+    ["roomBytes", NOT_SYNCHRONOUS, (roomBytes) => host({ roomBytes })],
     ["options", [undefined, 2], (x) => raft.open(x)],
     ["group", [1], (x) => raft.open({ ...group, group: x })],
     ["log.image", [{}, Promise.resolve(log)], (x) => raft.open({ ...group, group: 2, log: x })],

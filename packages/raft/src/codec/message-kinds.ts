@@ -110,7 +110,9 @@ export const MESSAGE_KINDS: Kinds = {
       writeNumbers(writer, m.round, m.patienceTicks);
       if (m.newestFormat === undefined) return;
       writeNumbers(writer, m.newestFormat, m.format ?? 1);
-      if (m.isWithdrawn === true) writeFlags(writer, true);
+      const isWithdrawn = m.isWithdrawn === true;
+      if (isWithdrawn || m.roomBytes !== undefined) writeFlags(writer, isWithdrawn);
+      if (m.roomBytes !== undefined) writer.varint(m.roomBytes);
     },
     read: (fields, _bulk, envelope) => {
       const round = fields.varint();
@@ -119,6 +121,7 @@ export const MESSAGE_KINDS: Kinds = {
       const formats = hasFormats ? { newestFormat: fields.varint(), format: fields.varint() } : {};
       const flags =
         fields.remaining > 0 && (fields.u8() & 1) === 1 ? { isWithdrawn: true } : undefined;
+      const room = fields.remaining > 0 ? { roomBytes: fields.varint() } : undefined;
       return {
         type: "heartbeat-response",
         ...envelope,
@@ -126,6 +129,7 @@ export const MESSAGE_KINDS: Kinds = {
         patienceTicks,
         ...formats,
         ...flags,
+        ...room,
       };
     },
   },

@@ -60,6 +60,7 @@ export function appendOwn(state: RaftState, kind: EntryKind, payloads: Payloads)
   const batch: EntryBatch = { kind, term: state.term, firstIndex, data, offsets };
   state.log.append(batch);
   leading.uncommitted.add(state.log.lastIndex, bytesOf(batch));
+  for (const voter of leading.otherVoters) voter.roomBytes -= bytesOf(batch);
   leading.own.nextIndex = state.log.lastIndex + 1;
   leading.isBroadcastDue = true;
   if (state.observer !== undefined && kind !== "configuration") {

@@ -404,6 +404,7 @@ export function tickCheckQuorum(state: RaftState): void {
   leading.own.isActive = true;
   leading.hasStalled = false;
   const isHeard = isQuorumActive(state);
+  if (isHeard && yieldToFullDisks(state)) return;
   for (const progress of leading.others) {
     progress.wasActive = progress.isActive;
     progress.isActive = false;
@@ -411,6 +412,24 @@ export function tickCheckQuorum(state: RaftState): void {
   if (isHeard || !state.settings.checkQuorum) return;
   // It may still be heard by them: then nobody has to wait out its silence.
   handOver(state, "no-quorum");
+}
+
+/**
+ * Resigns if full disks keep a new leader from committing its first entry, and so from serving reads.
+ * Its log then has entries that no majority can store. A leader with a shorter log discards them if
+ * they are uncommitted. If this node wins again it stays, since each election uses up disk space.
+ */
+function yieldToFullDisks(state: RaftState): boolean {
+  if (hasCommittedOwnTerm(state)) state.hasYieldedToFullDisks = false;
+  if (hasCommittedOwnTerm(state) || state.hasYieldedToFullDisks) return false;
+  const { voters, ownTermStart } = leadershipOf(state);
+  const canStore = ({ isActive, roomBytes, matchIndex }: Progress): number =>
+    Number(matchIndex >= ownTermStart || (isActive && roomBytes === Infinity));
+  if (voters.committed(canStore) === 1) return false;
+  state.hasYieldedToFullDisks = true;
+  handOver(state, "full-disks");
+  state.electionTimeout *= WITHDRAWN_TIMEOUTS; // the others campaign first
+  return true;
 }
 
 /** Whether a quorum was heard since the last check. */

@@ -90,6 +90,7 @@ export function stepHeartbeatRequest(state: RaftState, request: HeartbeatRequest
     patienceTicks: lease === undefined ? 0 : electionTicksMin,
     ...(newestFormat > 1 && { newestFormat, format }),
     ...(state.isWithdrawn && { newestFormat, format, isWithdrawn: true }),
+    ...(state.roomBytes < Infinity && { newestFormat, format, roomBytes: state.roomBytes }),
   });
 }
 
@@ -109,6 +110,7 @@ export function stepHeartbeatResponse(state: RaftState, response: HeartbeatRespo
   progress.newestFormat = response.newestFormat ?? 1;
   progress.format = response.format ?? 1;
   progress.isWithdrawn = response.isWithdrawn === true;
+  progress.roomBytes = response.roomBytes ?? Infinity;
   progress.ackedRound = Math.max(progress.ackedRound, response.round);
   if (response.patienceTicks >= state.settings.electionTicksMin) {
     progress.promisedRound = Math.max(progress.promisedRound, response.round);

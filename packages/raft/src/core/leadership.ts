@@ -244,6 +244,11 @@ export class Progress {
    * must not be transferred to such a peer.
    */
   isWithdrawn = false;
+  /**
+   * The bytes of entries that a voter can still store: what its last heartbeat response reported,
+   * less the entries that were appended since. `Infinity` unless its disk is nearly full.
+   */
+  roomBytes: number = Infinity;
   /** The peer's `matchIndex` when the last heartbeat was sent to it. */
   matchAtHeartbeat: LogIndex = 0;
   /** The commit index that the peer was last sent. */

@@ -108,6 +108,11 @@ export interface HeartbeatResponse extends Envelope {
    * This field is sent only together with `format` and `newestFormat`.
    */
   readonly isWithdrawn?: boolean;
+  /**
+   * The bytes of entries that the sender can still store, if its disk is nearly full. This field is
+   * sent only together with `format` and `newestFormat`.
+   */
+  readonly roomBytes?: number;
 }
 
 /**

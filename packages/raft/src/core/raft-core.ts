@@ -117,6 +117,14 @@ export class RaftCore {
   }
 
   /**
+   * Sets how many bytes of entries this node's disk can still store, which it reports to its leader
+   * in heartbeats. Pass `Infinity` unless the disk is nearly full.
+   */
+  tellRoom(bytes: number): void {
+    this.#state.roomBytes = Math.max(0, Math.floor(bytes));
+  }
+
+  /**
    * Returns the work that has accumulated since the last call: what to persist, send and apply.
    * Returns `undefined` if there is none.
    *

@@ -44,7 +44,7 @@ export type ElectionCause =
   | { readonly type: "connection-lost" | "handed-over"; readonly leader: NodeId }
   | { readonly type: "no-leader" | "election-failed" | ResignationCause };
 
-export type ResignationCause = "slow-disk" | "no-quorum" | "withdrawn" | "removed";
+export type ResignationCause = "slow-disk" | "full-disks" | "no-quorum" | "withdrawn" | "removed";
 
 /** Reads that this follower asked its leader to confirm. */
 export interface ForwardedRead {
@@ -151,6 +151,10 @@ export class RaftState extends ManyFields {
    * `RaftCore.setWithdrawn`.
    */
   isWithdrawn = false;
+  /** What this node reports to its leader as `HeartbeatResponse.roomBytes`. */
+  roomBytes: number = Infinity;
+  /** Whether this node has resigned because of full disks, and has committed nothing as leader since. */
+  hasYieldedToFullDisks = false;
   /** The data format versions that this node announces to its peers. */
   formats: NodeFormats = FIRST_FORMATS;
   /** The format version of the leader's data, as the leader reported it to this follower. */

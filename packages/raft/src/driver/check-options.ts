@@ -89,6 +89,7 @@ const hostOptions = optionsOf({
   tickMs: aPositiveNumber,
   memoryMaxBytes: numberFrom(0),
   hasRoom: aSynchronousFunction,
+  roomBytes: aSynchronousFunction,
   onRole: requireFunction,
 });
 

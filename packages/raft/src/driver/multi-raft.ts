@@ -16,7 +16,7 @@ import {
   createRandom,
 } from "@kvs/env/internal";
 
-import { weightOf } from "../core/entry.ts";
+import { type EntryBatch, weightOf } from "../core/entry.ts";
 import { type GroupId, type NodeId, type Term } from "../core/ids.ts";
 import { type AppendRequest, type Message } from "../core/message.ts";
 import { type Role } from "../core/raft-state.ts";
@@ -48,7 +48,12 @@ export interface MultiRaftOptions {
    * the entries are dropped as if lost in transit, and are sent again. This leaves room in the log
    * for votes. Default: always true.
    */
-  readonly hasRoom?: (bytes: number) => boolean;
+  readonly hasRoom?: (bytes: number, entries: readonly EntryBatch[]) => boolean;
+  /**
+   * Returns how many bytes of entries `hasRoom` would still accept, or `Infinity` while the disk is
+   * not nearly full. Each heartbeat response reports it to the leader. Default: `Infinity`.
+   */
+  readonly roomBytes?: () => number;
   /**
    * Receives changes of a replica's role, term or leader. It is called after the replica has
    * finished its current round of work, so several changes may be reported as one. The callback may
@@ -78,7 +83,8 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
   readonly #ticking: Set<RaftNode> = new Set();
   readonly #outgoing: Map<NodeId, Message[]> = new Map();
   readonly #roles: RoleWatch | undefined;
-  readonly #hasRoom: ((bytes: number) => boolean) | undefined;
+  readonly #hasRoom: MultiRaftOptions["hasRoom"];
+  readonly #roomBytes: MultiRaftOptions["roomBytes"];
   #isTurnDue = false;
   #timer: Timer | undefined;
   #tickedMs: number;
@@ -93,6 +99,7 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
     this.#environment = environment;
     this.#transport = options.transport;
     this.#hasRoom = options.hasRoom;
+    this.#roomBytes = options.roomBytes;
     this.#tickMs = options.tickMs ?? TICK_MS_DEFAULT;
     this.#memory = new EntryMemory(options.memoryMaxBytes ?? MEMORY_MAX_BYTES);
     this.#tickedMs = environment.clock.monotonicMs();
@@ -219,13 +226,19 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
     for (const message of messages) {
       const node = this.#nodes.get(message.group);
       if (node === undefined) this.#unknownGroups++;
-      else if (isBulky(message) && !this.#canStore(message)) this.#deferredAppends++;
-      else this.#guard(node, () => node.received(message));
+      else this.#guard(node, () => this.#deliver(node, message));
     }
   }
 
+  #deliver(node: RaftNode, message: Message): void {
+    if (message.type === "heartbeat-request" && this.#roomBytes !== undefined)
+      node.core.tellRoom(this.#roomBytes());
+    if (isBulky(message) && !this.#canStore(message)) this.#deferredAppends++;
+    else node.received(message);
+  }
+
   #canStore({ entries }: AppendRequest): boolean {
-    return !this.#memory.isDiskBehind && this.#hasRoom?.(weightOf(entries)) !== false;
+    return !this.#memory.isDiskBehind && this.#hasRoom?.(weightOf(entries), entries) !== false;
   }
 
   #send(message: Message): void {

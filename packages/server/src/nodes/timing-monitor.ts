@@ -126,6 +126,7 @@ const CAUSES = {
   "no-leader": "it does not know of a leader",
   "election-failed": "the previous election timed out without a leader",
   "slow-disk": "its disk is hanging, or is much slower than another voter's",
+  "full-disks": "a majority of the voters has no disk space for its log",
   "no-quorum": "a majority of the voters did not respond in time",
   withdrawn: "its data must be repaired",
   removed: "it is no longer a voter",
