@@ -15,6 +15,7 @@ export interface ReplicatedWorld {
   readonly connect: (options?: ClientOptions) => Promise<ConnectedDatabase>;
   /** A node that is at work. */
   readonly node: (name: NodeName) => ReplicatedNode;
+  readonly server: (name: NodeName) => Server;
   /** Who leads now; waits for somebody to do so. */
   readonly leader: () => Promise<NodeName>;
   /** Ends a process as `kill -9` does. */
@@ -114,6 +115,7 @@ function worldOf(
     environment,
     connect: (options = {}) => connectWith(environment, "kvs://n1,n2,n3/app", options),
     node: (name) => running.get(name)!.node,
+    server: (name) => running.get(name)!.server,
     leader: () => until(findLeader),
     kill: (name) => {
       running.delete(name);

@@ -28,8 +28,9 @@ export const HEALTH_FIELDS: AllowedFields = [
   {
     timing: ["election_timeout_ms sync_ms"],
     checks: [
-      "storage memory disk_space disk_speed network certificate audit backup survival follower standby verify",
+      "storage memory disk_space disk_speed backlog network certificate audit backup survival follower standby verify",
     ],
+    backlog: ["seconds"],
     follower: ["state version source_version lag_seconds fork_version error"],
     backup: [
       "state held_bytes timeline lag_seconds full_backup_age_seconds proof_age_seconds error",

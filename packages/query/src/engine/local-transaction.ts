@@ -237,8 +237,9 @@ export class LocalTransaction
 
   async commit(
     _request: RequestOf<"commit">,
-    { write, retryable, answerOwner }: RequestContext,
+    { write, retryable, answerOwner, deadlineMs }: RequestContext,
   ): Promise<number> {
+    if (deadlineMs !== undefined) this.#transaction.requester ??= { deadlineMs };
     if (retryable !== undefined) await this.#noteCommit(retryable, answerOwner);
     const { version } = await (this.#created?.commit(write) ?? this.#transaction.commit(write));
     return version;

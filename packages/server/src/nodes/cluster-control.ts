@@ -33,6 +33,10 @@ export type LogFigures = Pick<
 export interface RaftFigures {
   /** Writes that wait for a majority. */
   readonly waitingProposals: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  /** How long the oldest write has been waiting to enter this leader's log. */
+  readonly admissionWaitMs: number;
   /** Members to which this node has lost its connection. A follower may have none to other followers. */
   readonly unreachablePeers: number;
 }

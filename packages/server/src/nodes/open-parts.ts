@@ -17,7 +17,9 @@ import {
   DiskSnapshotStore,
   type GroupOptions,
   MultiRaft,
+  type MultiRaftOptions,
   NetworkTransport,
+  type NodeId,
   type PeerCompression,
   type RaftNode,
   type RaftSettings,
@@ -190,8 +192,9 @@ export async function openParts(
   const { transport, gate } = makeTransport(environment, peers, options);
   let monitor: TimingMonitor | undefined;
   const onRole = (): void => tellRole(monitor, replica);
-  const later = { store: () => state.store, node: () => node, handOver: () => members?.handOver() };
-  const diskSpace = await DiskSpace.open({ environment, path, log, ...later });
+  const handOver = (among: readonly NodeId[]) => members?.handOver(among);
+  const later = { store: () => state.store, node: () => node, handOver };
+  const diskSpace = await DiskSpace.open({ environment, path, log, roster, ...later });
   const entries = entryLimits(environment.memory, diskSpace);
   const raft = new MultiRaft(environment, { self, transport: gate, onRole, ...entries });
   opened.push(raft);
@@ -355,10 +358,10 @@ function compressionOf(
 function entryLimits(
   memory: MemoryBudget | undefined,
   diskSpace: DiskSpace,
-): { readonly hasRoom: (bytes: number) => boolean; readonly memoryMaxBytes?: number } {
-  const hasRoom = (bytes: number): boolean => diskSpace.hasSpaceForEntries(bytes);
+): Pick<MultiRaftOptions, "hasRoom" | "roomBytes" | "memoryMaxBytes"> {
   return {
-    hasRoom,
+    hasRoom: (bytes, entries) => diskSpace.hasSpaceForEntries(bytes, entries),
+    roomBytes: () => diskSpace.spaceForEntries(),
     ...(memory !== undefined && { memoryMaxBytes: Math.ceil(memory.limitBytes / 2) }),
   };
 }

@@ -260,9 +260,11 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   raftFigures(): RaftFigures {
-    const { node, roster, transport } = this.#deps;
+    const { node, roster, transport, replica } = this.#deps;
     const unreachablePeers = roster.members.filter(({ id }) => !transport.reaches(id)).length;
-    return { waitingProposals: node.stats().waitingProposals, unreachablePeers };
+    const { waitingProposals, commitIndex, appliedIndex } = node.stats();
+    const { admissionWaitMs } = replica.leadership;
+    return { waitingProposals, commitIndex, appliedIndex, admissionWaitMs, unreachablePeers };
   }
 
   lockWaits(): readonly HostedLockWait[] {

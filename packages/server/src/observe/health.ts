@@ -1,6 +1,7 @@
 import { type ClusterStatus, type Survival } from "@kvs/protocol";
 import { type CheckStatus } from "../base/check-status.ts";
 import { type ReplicationStatus, type ServiceHealth } from "../base/service.ts";
+import type { BacklogHealth } from "./backlog-health.ts";
 import type { BackupHealth } from "./backup-health.ts";
 import type { FollowerHealth } from "./follower-health.ts";
 import type { IndexHealth } from "./index-health.ts";
@@ -39,6 +40,8 @@ export interface HealthReport {
     readonly network: CheckStatus;
     /** Only on a member of a cluster or a single server: it warns while the syncs of the log are slow. */
     readonly disk_speed?: CheckStatus;
+    /** On the same nodes: it warns while the node applies writes slower than they arrive. */
+    readonly backlog?: CheckStatus;
     /** Only with TLS: it warns before the server's certificate expires. */
     readonly certificate?: CheckStatus;
     /** Only with an audit log: whether it can be written, and has lost nothing lately. */
@@ -58,6 +61,7 @@ export interface HealthReport {
   };
   /** The effective election timeout, and how long the latest syncs of the log took. */
   readonly timing?: { readonly election_timeout_ms: number; readonly sync_ms: number };
+  readonly backlog?: BacklogHealth;
   readonly follower?: FollowerHealth;
   readonly backup?: BackupHealth;
   readonly survival?: Survival;

@@ -1,7 +1,10 @@
-import { type Environment, KvsError, ManyFields, Mutex, assert, sleep } from "@kvs/env/internal";
-import { type RaftNode } from "@kvs/raft";
+import { type Environment, KvsError, ManyFields, assert, sleep } from "@kvs/env/internal";
+import { type EntryBatch, type NodeId, type RaftNode, countOf } from "@kvs/raft/internal";
 import { type WalLogStore } from "@kvs/raft/wal";
 import { type Store } from "@kvs/txn";
+import { decodeCommand } from "./command.ts";
+import { type Roster } from "./membership/roster.ts";
+import { blockingVoters, majorityWithSpace } from "./voter-space.ts";
 
 /** Kept free for the other files: the session table, `node.json` and the snapshot. */
 const MARGIN_BYTES: number = 1 << 20;
@@ -17,11 +20,16 @@ const REFRESH_MS = 250;
 /** Free space counts as plenty if it exceeds what the logs and the page file can grow by between two checks. */
 const PLENTY_BYTES: number = 512 << 20;
 const PLENTY_SEGMENTS = 8;
+/** A follower reports its space below this, or below one segment: the writes between two heartbeats. */
+const LOW_BYTES: number = 8 << 20;
+/** What a follower keeps of its log's reserve: from deletes for new terms, and from those for votes. */
+const ELECTION_BYTES: number = 16 << 10;
+const VOTE_BYTES: number = 4 << 10;
 /** The pause between two attempts to truncate the logs while writes are refused. */
 const TRUNCATE_PAUSE_MS = 5000;
 /** How long a write waits for other writes or a truncation to free space: well below its caller's deadline. */
 const WAIT_MS = 2000;
-/** The pause between two leadership transfers, which would go in circles if all disks were full. */
+/** The pause between two leadership transfers, which would go in circles among nearly full disks. */
 const HAND_OVER_PAUSE_MS = 60_000;
 /**
  * Freeing the Raft log takes two truncations. A truncation stops at the point of the saved session table, and only then
@@ -35,11 +43,12 @@ export interface DiskSpaceDependencies {
   /** The data directory. */
   readonly path: string;
   readonly store: () => Store;
-  readonly log: Pick<WalLogStore, "missingBytes" | "prune" | "segmentBytes">;
+  readonly log: Pick<WalLogStore, "missingBytes" | "prune" | "segmentBytes" | "stats">;
   /** Returns the Raft node, or `undefined` while that is being opened. */
   readonly node: () => RaftNode | undefined;
-  /** Hands leadership to another node, if there is one that could lead. */
-  readonly handOver: () => Promise<void> | undefined;
+  /** Hands leadership to one of these nodes, if one of them could lead. */
+  readonly handOver: (candidates: readonly NodeId[]) => Promise<void> | undefined;
+  readonly roster: Pick<Roster, "node">;
 }
 
 /**
@@ -49,7 +58,8 @@ export interface DiskSpaceDependencies {
  * applied, so a store without space for it cannot serve reads either. The space lies in existing segments and pages, or
  * is free for new ones; all writes in flight count against it.
  *
- * A leader without space first truncates the logs, then transfers leadership, then refuses the write. Deletes may use
+ * A leader without space first truncates the logs, then transfers leadership if a majority has space, then refuses the
+ * write. It also refuses a write that no majority has space for (voter-space.ts). Deletes may use
  * the reserve of both logs. A store whose upgrade is pending counts as full, and the checkpoint of a truncation ends that.
  *
  * Keeping a fixed share of the disk free would be too much or too little on a small disk. Another program can still fill the
@@ -65,7 +75,11 @@ export class DiskSpace extends ManyFields {
   /** Bytes of the writes in flight, and of all writes admitted since free space was last checked. */
   #pendingBytes = 0;
   #recentBytes = 0;
-  readonly #waiting = new Mutex();
+  /** The length of the entries that this follower has dropped last, until it accepts others. */
+  #refusedBytes = 0;
+  /** Since when writes have found no majority with space. */
+  #blockedSinceMs: number | undefined;
+  #blockedLoggedMs = -Infinity;
   #isFull = false;
   #truncating: Promise<void> | undefined;
   #nextTruncationMs = -Infinity;
@@ -85,9 +99,9 @@ export class DiskSpace extends ManyFields {
     return space;
   }
 
-  /** Whether a batch waits for space. */
-  get hasWaiters(): boolean {
-    return this.#waiting.isHeld;
+  /** The total length of the batches in flight: reserved, and not yet applied or failed. */
+  get pendingBytes(): number {
+    return this.#pendingBytes;
   }
 
   /** Whether the logs are being truncated because the disk is full. */
@@ -102,30 +116,46 @@ export class DiskSpace extends ManyFields {
     return this.#freeBytes < MARGIN_BYTES + COPIES * this.#deps.log.segmentBytes;
   }
 
-  /** Whether there is space for a batch now, and no other batch waits for space. */
-  canReserve(batch: Uint8Array): boolean {
-    return !this.#waiting.isHeld && this.#hasSpace(batch);
+  /** Whether a batch that waits now might be refused for lack of space. */
+  mayRefuse(): boolean {
+    return !this.#isPlenty(0) || blockingVoters(this.#deps.node(), Infinity).length > 0;
   }
 
-  /** Reserves space until `release`. Call it in the turn in which `canReserve` returned true. */
+  /** Whether this node and a majority of the voters have space for a batch now. */
+  hasSpace(batch: Uint8Array): boolean {
+    if (this.#awaitsUpgrade(batch)) return false;
+    const fits = this.#isPlenty(batch.length) || this.#missingFor(batch) === 0;
+    return fits && this.majorityHasSpace(batch);
+  }
+
+  majorityHasSpace(batch: Uint8Array): boolean {
+    if (this.#blockingVoters(batch).length > 0)
+      return this.#deps.store().replicated.makesRoom(batch);
+    this.#blockedSinceMs = undefined;
+    return true;
+  }
+
+  /** Reserves space until `release`. Call it in the turn in which the space was found. */
   reserve(bytes: number): void {
     this.#pendingBytes += bytes;
     this.#recentBytes += bytes;
   }
 
   /**
-   * Waits for space, reserves it, and then calls `propose`. Batches wait in order. A small batch must not
-   * overtake a larger one, because each was validated against the writes before it.
+   * Waits until there is space for a batch, or another node leads. Nothing may be reserved meanwhile.
    *
+   * @param sinceMs When the batch began to wait.
    * @throws {KvsError} `DISK_FULL` (retryable, outcome none).
    */
-  reserveLater(batch: Uint8Array, propose: () => void): Promise<void> {
-    const untilMs = this.#deps.environment.clock.monotonicMs() + WAIT_MS;
-    return this.#waiting.run(async () => {
-      if (!this.#hasSpace(batch)) await this.#untilFits(batch, untilMs);
-      this.reserve(batch.length);
-      propose();
-    });
+  async untilSpace(batch: Uint8Array, sinceMs: number): Promise<void> {
+    await this.#untilFits(batch, sinceMs + WAIT_MS);
+    const { clock } = this.#deps.environment;
+    while (!this.majorityHasSpace(batch)) {
+      // The followers get time to truncate their logs once, and not again for each write.
+      this.#blockedSinceMs ??= clock.monotonicMs();
+      if (clock.monotonicMs() - this.#blockedSinceMs >= WAIT_MS) throw this.#votersFullError(batch);
+      await sleep(clock, TRUNCATION_MS);
+    }
   }
 
   /** Releases the space of a write that has succeeded or failed. */
@@ -139,36 +169,77 @@ export class DiskSpace extends ManyFields {
   /**
    * Whether a follower has space for new entries. If not, it drops them, and the leader resends.
    */
-  hasSpaceForEntries(bytes: number): boolean {
+  hasSpaceForEntries(bytes: number, entries: readonly EntryBatch[]): boolean {
+    if (this.#followerFits(bytes)) {
+      this.#refusedBytes = 0;
+      return true;
+    }
+    if (this.#fitsReserve(bytes, entries)) return true;
+    this.#refusedBytes = bytes;
+    this.#noteFull();
+    if (this.#mayTruncate) void this.#truncateLogs();
+    return false;
+  }
+
+  /**
+   * Returns the bytes of entries that a nearly full follower still accepts, and `Infinity` for any
+   * other. The leader then sends no more than that, so the follower truncates its logs now.
+   */
+  spaceForEntries(): number {
     const { store, log } = this.#deps;
-    if (store().isUpgradePending) return this.#refuseEntries();
-    if (this.#isPlenty(bytes)) return true;
-    const missing = log.missingBytes(bytes) + store().replicated.missingBytes(bytes);
-    if (missing === 0) return true;
-    // Refresh the figure of free space for later entries.
-    void this.#refresh();
-    return missing + MARGIN_BYTES <= this.#freeBytes || this.#refuseEntries();
+    let tooMuch = Math.max(Math.min(LOW_BYTES, log.segmentBytes), this.#refusedBytes);
+    if (this.#followerFits(tooMuch)) return Infinity;
+    // A log keeps its current segment and a spare, so a shorter one has nothing to free.
+    const segmentCount = Math.max(log.stats().segmentCount, store().stats().wal.segmentCount);
+    if (segmentCount > 2 && this.#mayTruncate) void this.#truncateLogs();
+    let fitting = 0;
+    while (tooMuch - fitting > ENTRY_BYTES) {
+      const middle = Math.floor((fitting + tooMuch) / 2);
+      if (this.#followerFits(middle)) fitting = middle;
+      else tooMuch = middle;
+    }
+    return fitting;
   }
 
   close(): void {
     this.#isClosed = true;
   }
 
-  #refuseEntries(): false {
-    this.#noteFull();
-    if (this.#mayTruncate) void this.#truncateLogs();
-    return false;
+  #followerFits(bytes: number): boolean {
+    const { store, log } = this.#deps;
+    if (store().isUpgradePending) return false;
+    if (this.#isPlenty(bytes)) return true;
+    const missing = log.missingBytes(bytes) + store().replicated.missingBytes(bytes);
+    if (missing === 0) return true;
+    // Refresh the figure of free space for later entries.
+    void this.#refresh();
+    return missing + MARGIN_BYTES <= this.#freeBytes;
+  }
+
+  /**
+   * Whether entries add no data, and fit into the reserves of the logs. A new leader serves no read
+   * until a majority has its first entry, and deletes are the way out of a full disk.
+   */
+  #fitsReserve(bytes: number, entries: readonly EntryBatch[]): boolean {
+    const { store, log } = this.#deps;
+    const { replicated, isUpgradePending } = store();
+    const batches = batchesIn(entries);
+    if (batches.length > 0 && isUpgradePending) return false;
+    const keptBytes = batches.length > 0 ? ELECTION_BYTES : VOTE_BYTES;
+    if (log.missingBytes(bytes + keptBytes, { urgent: true }) > 0) return false;
+    return batches.every(
+      (batch) => replicated.makesRoom(batch) && replicated.missingBytes(bytes, batch) === 0,
+    );
+  }
+
+  #blockingVoters(batch: Uint8Array): readonly NodeId[] {
+    return blockingVoters(this.#deps.node(), this.#pendingBytes + batch.length + ENTRY_BYTES);
   }
 
   /** Whether the batch has a put, and a full disk has kept the store in a format that older releases open. */
   #awaitsUpgrade(batch: Uint8Array): boolean {
     const store = this.#deps.store();
     return store.isUpgradePending && !store.replicated.makesRoom(batch);
-  }
-
-  #hasSpace(batch: Uint8Array): boolean {
-    if (this.#awaitsUpgrade(batch)) return false;
-    return this.#isPlenty(batch.length) || this.#missingFor(batch) === 0;
   }
 
   /** Writes in flight usually reserve more than they use, so this one waits for them before it is refused. */
@@ -182,7 +253,7 @@ export class DiskSpace extends ManyFields {
       const pause = sleep(clock, restMs);
       if (this.#pendingBytes > 0) await Promise.race([this.#untilRelease(), pause]);
       else if (this.#mayTruncate) await Promise.race([this.#truncateLogs(), pause]);
-      else if (!(await this.#tryHandOver())) throw this.#diskFullError();
+      else if (!(await this.#tryHandOver(batch))) throw this.#diskFullError();
     }
   }
 
@@ -211,6 +282,21 @@ export class DiskSpace extends ManyFields {
       `the disk that holds "${path}" is full: writes are refused, but reads still work; ` +
       "free some disk space, or delete data that you do not need";
     const options = { outcome: "none", retryable: true, details: { path } } as const;
+    return new KvsError("DISK_FULL", message, options);
+  }
+
+  #votersFullError(batch: Uint8Array): KvsError {
+    const { environment, roster } = this.#deps;
+    const names = this.#blockingVoters(batch).map((id) => roster.node(id)?.name ?? `node ${id}`);
+    const nodes = names.join(", ");
+    const message =
+      `the disk is full on ${nodes}, so no majority can store writes: they are refused, but reads ` +
+      "still work; free some disk space there, or delete data that you do not need";
+    if (this.#blockedLoggedMs !== this.#blockedSinceMs) {
+      this.#blockedLoggedMs = this.#blockedSinceMs!;
+      environment.trace.event("error", "server.cluster", message, { nodes });
+    }
+    const options = { outcome: "none", retryable: true, details: { nodes } } as const;
     return new KvsError("DISK_FULL", message, options);
   }
 
@@ -292,11 +378,13 @@ export class DiskSpace extends ManyFields {
    * Tries to hand leadership to another node, at most once in `HAND_OVER_PAUSE_MS`. Returns true if this node has stopped
    * leading.
    */
-  async #tryHandOver(): Promise<boolean> {
+  async #tryHandOver(batch: Uint8Array): Promise<boolean> {
+    const candidates = majorityWithSpace(this.#deps.node(), batch.length + MARGIN_BYTES);
+    if (candidates.length === 0) return false;
     const nowMs = this.#deps.environment.clock.monotonicMs();
     if (this.#isClosed || nowMs - this.#handedOverMs < HAND_OVER_PAUSE_MS) return false;
     this.#handedOverMs = nowMs;
-    await this.#deps.handOver()?.catch(() => undefined); // nobody took it
+    await this.#deps.handOver(candidates)?.catch(() => undefined); // nobody took it
     return this.#deps.node()?.role !== "leader";
   }
 
@@ -319,4 +407,17 @@ export class DiskSpace extends ManyFields {
       );
     }
   }
+}
+
+/** Returns the batches of the commands among these entries, except the empty ones. */
+function batchesIn(entries: readonly EntryBatch[]): Uint8Array[] {
+  const batches: Uint8Array[] = [];
+  for (const each of entries) {
+    if (each.kind !== "command") continue;
+    for (let at = 0; at < countOf(each); at++) {
+      const { batch } = decodeCommand(each.data, each.offsets[at], each.offsets[at + 1]);
+      if (batch.length > 0) batches.push(batch);
+    }
+  }
+  return batches;
 }

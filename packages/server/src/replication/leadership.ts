@@ -55,6 +55,11 @@ export class Leadership {
     return this.#leading?.engine;
   }
 
+  /** How long the oldest write has been waiting to enter the log; 0 unless this node leads. */
+  get admissionWaitMs(): number {
+    return this.#leading?.log?.admission.longestWaitMs ?? 0;
+  }
+
   /**
    * Whether a write would be accepted now. An open engine does not prove that: it stays open during
    * a leadership transfer, and until the end of the turn in which this node is deposed.
@@ -151,7 +156,8 @@ export class Leadership {
     const { environment, node } = this.#deps;
     // Raft grants a read index only after an entry of the leader's term is committed and applied.
     await node.readIndex();
-    return new RaftCommitLog({ ...this.#deps, clock: environment.clock, term });
+    const { clock, hooks } = environment;
+    return new RaftCommitLog({ ...this.#deps, clock, threshold: hooks.threshold, term });
   }
 
   async #openEngine(log: RaftCommitLog): Promise<DatabaseEngine> {

@@ -6,9 +6,10 @@ import {
   type ReplicatedCommitLog,
   type Timestamp,
 } from "@kvs/txn/internal";
-import { type Clock, type Span, assert, isKvsError } from "@kvs/env/internal";
+import { type Clock, type Span, type TestHooks, assert, isKvsError } from "@kvs/env/internal";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol/internal";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
+import { AdmissionQueue, BACKLOG_MS_MAX } from "./admission-queue.ts";
 import { CommandEncoder, type CommandNumber, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence, fencedError } from "./fence.ts";
@@ -22,6 +23,7 @@ const SESSION_ID_STRIDE = 8;
 
 export interface RaftCommitLogDependencies {
   readonly clock: Clock;
+  readonly threshold?: TestHooks["threshold"];
   readonly node: RaftNode;
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
@@ -38,9 +40,9 @@ export interface RaftCommitLogDependencies {
  * and `@kvs/raft` calls back only through `Submitter` and `StateMachine`, so neither layer imports
  * the server. A batch from the commit pipeline takes these steps:
  *
- * 1. `append` or `appendBlind` reserves disk space. `#submit` assigns the timestamp, claims the
- *    write's number (sessions/write-claims.ts), and passes a command (command.ts) to
- *    `RaftNode.submitFor`.
+ * 1. `append` waits until the store has caught up, and reserves disk space (admission-queue.ts).
+ *    `#submit` assigns the timestamp, claims the write's number (sessions/write-claims.ts), and
+ *    passes a command (command.ts) to `RaftNode.submitFor`.
  * 2. In `RaftNode.turn` (driver/raft-node.ts of `@kvs/raft`), the leader sends the entry to the
  *    followers. On each node, Raft's `LogFlusher` syncs it to the Raft log. The entry is committed
  *    once a majority of the voters has synced it, which need not include the leader.
@@ -63,6 +65,7 @@ export interface RaftCommitLogDependencies {
  */
 export class RaftCommitLog implements ReplicatedCommitLog {
   readonly appliesBeforeSync = false;
+  readonly admission: AdmissionQueue;
   readonly claims: WriteClaims;
   readonly noEffectWrites: NoEffectWrites;
   readonly #deps: RaftCommitLogDependencies;
@@ -77,8 +80,16 @@ export class RaftCommitLog implements ReplicatedCommitLog {
   #barrier: Promise<unknown> | undefined;
 
   constructor(deps: RaftCommitLogDependencies) {
-    const { clock, machine } = deps;
+    const { clock, machine, diskSpace } = deps;
     this.#deps = deps;
+    this.admission = new AdmissionQueue({
+      clock,
+      diskSpace,
+      pace: machine.pace,
+      backlogMsMax: deps.threshold?.("server.backlogMs", BACKLOG_MS_MAX) ?? BACKLOG_MS_MAX,
+      isLeading: () => this.#isLeading,
+      submit: (commit) => this.#submit(commit),
+    });
     this.#hybridClock = new HybridClock(clock, machine.nowTs, machine.keepsHistory);
     this.claims = new WriteClaims(machine.sessions);
     this.noEffectWrites = new NoEffectWrites(clock, {
@@ -89,33 +100,26 @@ export class RaftCommitLog implements ReplicatedCommitLog {
   }
 
   get waitsForSpace(): boolean {
-    return this.#deps.diskSpace.hasWaiters;
+    return !this.admission.isEmpty && this.#deps.diskSpace.mayRefuse();
   }
 
   nowMs(): number {
     return this.#hybridClock.nowMs();
   }
 
-  /** The commit may also fail with `DISK_FULL`, or with the errors of `WriteClaims.claim`. */
+  /** The commit may also fail as `AdmissionQueue.enqueue` and `WriteClaims.claim` describe. */
   append(commit: Commit): void {
-    const { diskSpace } = this.#deps;
-    if (diskSpace.canReserve(commit.batch)) {
-      diskSpace.reserve(commit.batch.length);
-      return this.#submit(commit);
-    }
-    diskSpace
-      .reserveLater(commit.batch, () => this.#submit(commit))
-      .catch((error: unknown) => commit.listener.onFailed(error));
+    if (this.admission.admitsNow(commit.batch)) this.admission.admit(commit);
+    else this.admission.enqueue(commit);
   }
 
   acceptsBlind(batch: Uint8Array, write?: NumberedWrite): boolean {
     if (write !== undefined && this.noEffectWrites.has(write)) return false;
-    return this.#deps.diskSpace.canReserve(batch);
+    return this.admission.admitsNow(batch);
   }
 
   appendBlind(commit: Commit): void {
-    this.#deps.diskSpace.reserve(commit.batch.length);
-    this.#submit(commit);
+    this.admission.admit(commit);
   }
 
   requireNew(write: NumberedWrite): void {
@@ -137,7 +141,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
 
   /** Proposes a commit as a command of the Raft log. The caller has reserved disk space for it. */
   #submit(commit: Commit): void {
-    const { node, term, diskSpace, fence } = this.#deps;
+    const { node, term, fence } = this.#deps;
     const { batch, number, dependency, listener } = commit;
     let timestamp: Timestamp;
     try {
@@ -147,12 +151,12 @@ export class RaftCommitLog implements ReplicatedCommitLog {
       if (fence.isRaised && !fence.admits(batch)) throw fencedError();
       if (number !== undefined) this.claims.claim(number, timestamp);
     } catch (error) {
-      diskSpace.release(batch.length);
+      this.admission.release(batch.length);
       listener.onFailed(error);
       return;
     }
     this.#barrier = undefined;
-    const submission = new Submission(this.#deps, this.claims, commit, timestamp);
+    const submission = new Submission(this.#deps, this, commit, timestamp);
     assert(
       !fence.isRaised || fence.admits(batch),
       "a fenced node proposes only its fence or a new timeline",
@@ -207,9 +211,13 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     await this.#barrier;
   }
 
+  get #isLeading(): boolean {
+    const { node, term } = this.#deps;
+    return node.role === "leader" && node.core.term === term;
+  }
+
   #nextTimestamp(): Timestamp {
-    const { node, term, leader } = this.#deps;
-    if (node.role !== "leader" || node.core.term !== term) throw notLeader(leader());
+    if (!this.#isLeading) throw notLeader(this.#deps.leader());
     return this.#hybridClock.next();
   }
 
@@ -233,7 +241,7 @@ class Submission implements Submitter<CommandResult> {
   /** The span ends when this leader knows that a majority has the batch. */
   readonly span: Span | undefined;
   readonly #deps: RaftCommitLogDependencies;
-  readonly #claims: WriteClaims;
+  readonly #log: RaftCommitLog;
   readonly #timestamp: Timestamp;
   readonly #write: NumberedWrite | undefined;
   readonly #listener: CommitListener;
@@ -241,14 +249,14 @@ class Submission implements Submitter<CommandResult> {
 
   constructor(
     deps: RaftCommitLogDependencies,
-    claims: WriteClaims,
+    log: RaftCommitLog,
     commit: Commit,
     timestamp: Timestamp,
   ) {
     this.#deps = deps;
     this.link = commit.dependency;
     this.span = commit.span?.child("kvs.replicate", { "kvs.raft.term": deps.term });
-    this.#claims = claims;
+    this.#log = log;
     this.#timestamp = timestamp;
     this.#write = commit.number;
     this.#listener = commit.listener;
@@ -270,17 +278,17 @@ class Submission implements Submitter<CommandResult> {
     // It had no effect on any node.
     if (result === "refused") return this.reject(notLeader(this.#deps.leader()));
     this.span?.end();
-    this.#deps.diskSpace.release(this.#bytes);
+    this.#log.admission.release(this.#bytes);
     this.#listener.onPublished(this.#timestamp);
   }
 
   /** If the write certainly had no effect, its claim is released, so the client can retry it. */
   reject(error: unknown): void {
-    const { diskSpace, leader } = this.#deps;
+    const { leader } = this.#deps;
     this.span?.end(error);
-    diskSpace.release(this.#bytes);
+    this.#log.admission.release(this.#bytes);
     const hadNoEffect = isKvsError(error) && error.outcome === "none";
-    if (this.#write !== undefined && hadNoEffect) this.#claims.release(this.#write);
+    if (this.#write !== undefined && hadNoEffect) this.#log.claims.release(this.#write);
     this.#listener.onFailed(toClientError(error, leader()));
   }
 }

@@ -17,6 +17,7 @@ import {
   countOf,
 } from "@kvs/raft/internal";
 import { type Timestamp, timestampFromMs } from "@kvs/txn/internal";
+import { ApplyPace } from "./apply-pace.ts";
 import { type Command, decodeCommand } from "./command.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type SessionFile, SessionTable } from "./sessions/session-table.ts";
@@ -61,6 +62,7 @@ export class StoreMachine
   implements StateMachine<readonly CommandResult[] | undefined>
 {
   readonly sessions: SessionTable = new SessionTable();
+  readonly pace: ApplyPace;
   /** The timestamp of the newest put that this node acknowledged before applying it. */
   acknowledgedTs: Timestamp = 0;
   readonly #clock: Clock;
@@ -89,6 +91,7 @@ export class StoreMachine
   private constructor(environment: Environment, state: ReplicaState, file: SessionFile) {
     super();
     const { clock, trace } = environment;
+    this.pace = new ApplyPace(clock);
     this.#clock = clock;
     this.#trace = trace;
     this.#state = state;
@@ -128,6 +131,7 @@ export class StoreMachine
 
   /** Applies committed entries. Returns a result for each, or `undefined` if all took effect. */
   async apply(entries: EntryBatch, point: LogPoint): Promise<readonly CommandResult[] | undefined> {
+    this.pace.begin();
     let results: CommandResult[] | undefined;
     const commands: Command[] = [];
     if (entries.kind === "command") {
@@ -154,6 +158,7 @@ export class StoreMachine
     assert(this.#state.store.publishedTs >= newestTs, "no batch of the log is left out");
     this.#applied = point;
     this.#mark(point);
+    this.pace.end(commands.reduce((bytes, command) => bytes + command.batch.length, 0));
     return results;
   }
 

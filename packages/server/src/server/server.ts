@@ -198,6 +198,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#console = options.consoleFiles && new ConsoleSite(environment, options.consoleFiles);
     this.#services = servicesOf({
       clock: environment.clock,
+      trace: environment.trace,
       role: this.#role,
       accounts,
       tenants: this.#tenants,

@@ -1,7 +1,8 @@
-import { type Clock } from "@kvs/env";
+import { type Clock, type Trace } from "@kvs/env";
 import { type Accounts } from "../accounts/account-view.ts";
 import { IDLE_SERVICE, type Service } from "../base/service.ts";
 import { type NodeRole } from "../nodes/node-role.ts";
+import { backlogService } from "../observe/backlog-health.ts";
 import { backupService } from "../observe/backup-health.ts";
 import { followerService } from "../observe/follower-health.ts";
 import { indexService } from "../observe/index-health.ts";
@@ -13,6 +14,7 @@ import { type VerifySchedule } from "../verify/schedule.ts";
 
 export interface ServiceDependencies {
   readonly clock: Clock;
+  readonly trace: Trace;
   readonly role: NodeRole;
   /** Both are absent on a server whose databases are a program's own. */
   readonly accounts: Accounts | undefined;
@@ -23,6 +25,7 @@ export interface ServiceDependencies {
 /** The services of a server, in the order in which it calls them. A new service gets a line here. */
 export function servicesOf({
   clock,
+  trace,
   role,
   accounts,
   tenants,
@@ -30,6 +33,7 @@ export function servicesOf({
 }: ServiceDependencies): readonly Service[] {
   return [
     tenants ?? IDLE_SERVICE,
+    backlogService(role, trace),
     backupService(role, clock),
     followerService(role),
     standbyService(role),

@@ -1,5 +1,6 @@
 import { isKvsError, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
+import { WalLogStore } from "@kvs/raft/wal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DiskSpace } from "../../src/replication/disk-space.ts";
 import { fillUp, giveBack } from "./ballast.ts";
@@ -157,4 +158,111 @@ test("a write that waits long for the full disks of all followers is not overwri
     await Promise.all([first, second]);
 
     expect((await things.get(id))?.n).toBe(2);
+  }));
+
+const NAMES = ["n1", "n2", "n3"];
+const SMALL_DISKS = { knobs: { storage: { totalBytes: 24 << 20 } } };
+
+/** Stores some values, and then lets another program fill these disks. Returns the stored keys. */
+async function storeAndFill(world: ClusterWorld, names: readonly string[]): Promise<string[]> {
+  const app = await world.app(await world.leader());
+  const keys = Array.from({ length: 20 }, (_, at) => `early ${at}`);
+  for (const key of keys) await app.kv.put(key, VALUE);
+  await world.sleep(500);
+  for (const name of names) fillUp(world, name);
+  await world.sleep(500); // until the nodes have checked their free space again
+  return keys;
+}
+
+/** Writes slower than the heartbeats until a write fails. Returns the stored keys, and the error. */
+async function writeUntilRefused(world: ClusterWorld): Promise<[string[], unknown]> {
+  const keys: string[] = [];
+  while (keys.length < 500) {
+    const key = `key ${keys.length}`;
+    try {
+      await (await world.app(await world.leader())).kv.put(key, VALUE);
+      keys.push(key);
+    } catch (error) {
+      if (!isKvsError(error, "NOT_LEADER")) return [keys, error];
+    }
+    await world.sleep(50);
+  }
+  throw new Error("the disks never became full");
+}
+
+test.each(["all nodes", "both followers"])(
+  "a cluster refuses puts, but reads and deletes, while the disks of %s are full",
+  async (who) => {
+    await withNodes(SMALL_DISKS, async (world) => {
+      const first = await world.leader();
+      const app = await world.app(first);
+      const full = NAMES.filter((name) => who === "all nodes" || name !== first);
+      const early = await storeAndFill(world, full);
+
+      const [keys, error] = await writeUntilRefused(world);
+
+      expect(error).toMatchObject({ code: "DISK_FULL", outcome: "none" });
+      if (who !== "all nodes") expect(String(error)).toContain(`full on ${full.join(", ")}`);
+      expect(await world.leader()).toBe(first);
+      await expectStored(app, [...early, ...keys]);
+      expect(await app.kv.delete(early[0]!)).toBe(true);
+      for (const name of full) giveBack(world, name);
+      await world.until(() => app.kv.put("later", VALUE).then(Boolean, () => false));
+    });
+  },
+);
+
+test("a full leader stays if the only other node with space is no majority", () =>
+  withNodes(SMALL_DISKS, async (world) => {
+    const first = await world.leader();
+    await storeAndFill(world, [first, NAMES.find((name) => name !== first)!]);
+    const { term } = world.node(first).raft.core;
+
+    const large = (await world.app(first)).kv.put("large", "x".repeat(3 << 20));
+
+    await expect(large).rejects.toMatchObject({ code: "DISK_FULL", outcome: "none" });
+    expect(world.node(first).raft.core.term).toBe(term);
+  }));
+
+test("a cluster that restarts on full disks elects a leader that serves reads", () =>
+  withNodes(SMALL_DISKS, async (world) => {
+    const keys = [...(await storeAndFill(world, NAMES)), ...(await writeUntilRefused(world))[0]];
+
+    for (const name of NAMES) {
+      world.kill(name);
+      fillUp(world, name);
+    }
+    // No entry fits any more without the log's reserve.
+    const missing = vi.spyOn(WalLogStore.prototype, "missingBytes");
+    missing.mockImplementation((_bytes, request) => (request?.urgent === true ? 0 : 1 << 20));
+    onTestFinished(() => missing.mockRestore());
+    await Promise.all(NAMES.map((name) => world.restart(name)));
+
+    await expectStored(await world.app(await world.leader()), keys);
+    expect((await writeUntilRefused(world))[1]).toMatchObject({ code: "DISK_FULL" });
+  }));
+
+test("a new leader with an entry that no majority can store gives way to one that serves reads", () =>
+  withNodes(SMALL_DISKS, async (world) => {
+    const first = await world.leader();
+    const app = await world.app(first);
+    const followers = NAMES.filter((name) => name !== first);
+    const keys = await storeAndFill(world, followers);
+    // Proposed past the check for space, like a write from just before the disks became full.
+    const admits = vi.spyOn(DiskSpace.prototype, "hasSpace").mockReturnValue(true);
+    onTestFinished(() => admits.mockRestore());
+    void app.kv.put("stuck", "x".repeat(3 << 20)).catch(() => undefined);
+    await world.sleep(1000);
+    const { core } = world.node(first).raft;
+    expect(core.lastIndex).toBeGreaterThan(core.commitIndex);
+
+    // With only one follower up, the node with the longest log wins the election.
+    for (const name of NAMES) world.kill(name);
+    await Promise.all([first, followers[0]!].map((name) => world.restart(name)));
+    await world.until(() => world.node(first).raft.role === "leader");
+    await world.restart(followers[1]!);
+
+    const next = await world.app(await world.leader());
+    await expectStored(next, keys);
+    expect(await next.kv.get("stuck")).toBeUndefined();
   }));

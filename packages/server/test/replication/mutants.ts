@@ -308,6 +308,59 @@ export const mutants = [
     },
   },
   {
+    id: "server.admit-any-backlog",
+    breaks: "writes enter the log however far the store is behind",
+    file: "packages/server/src/replication/admission-queue.ts",
+    find: "if (pendingBytes === 0) return false;",
+    replace: "if (pendingBytes >= 0) return false;",
+    tests: {
+      "packages/client/test/backlog.slow.test.ts": "a leader that falls behind stores some",
+    },
+  },
+  {
+    id: "server.admit-late-write",
+    breaks: "a write enters the log just before its deadline",
+    file: "packages/server/src/replication/admission-queue.ts",
+    find: "return nowMs + ESTIMATE_FACTOR * neededMs > deadlineMs;",
+    replace: "return false;",
+    tests: {
+      "packages/client/test/backlog.slow.test.ts": "a leader that falls behind stores some",
+    },
+  },
+  {
+    id: "server.hand-over-to-full-disk",
+    breaks: "a full leader hands over although no majority has space",
+    file: "packages/server/src/replication/voter-space.ts",
+    find: "voter.ackedRound > 0 && hasSpace(voter, bytes)",
+    replace: "true",
+    tests: {
+      "packages/server/test/replication/full-disk.slow.test.ts":
+        "a full leader stays if the only other node with space is no majority",
+    },
+  },
+  {
+    id: "server.drop-first-entry",
+    breaks: "a full follower drops the first entry of a term",
+    file: "packages/server/src/replication/disk-space.ts",
+    find: "if (this.#fitsReserve(bytes, entries)) return true;",
+    replace: "",
+    tests: {
+      "packages/server/test/replication/full-disk.slow.test.ts":
+        "a cluster that restarts on full disks",
+    },
+  },
+  {
+    id: "server.lead-without-majority-space",
+    breaks: "a leader that cannot commit its first entry stays",
+    file: "packages/raft/src/core/election.ts",
+    find: "if (isHeard && yieldToFullDisks(state)) return;",
+    replace: "",
+    tests: {
+      "packages/server/test/replication/full-disk.slow.test.ts":
+        "a new leader with an entry that no majority can store",
+    },
+  },
+  {
     id: "server.read-before-answered-put",
     breaks: "a server alone reads past a put that it has answered",
     file: "packages/server/src/replication/replica-access.ts",

@@ -3,6 +3,7 @@ import { type RaftNode, type Submitter } from "@kvs/raft";
 import { Simulation } from "@kvs/sim";
 import { appendAndWait } from "@kvs/txn/internal";
 import { expect, test, vi } from "vitest";
+import { ApplyPace } from "../../src/replication/apply-pace.ts";
 import { decodeCommand } from "../../src/replication/command.ts";
 import { DiskSpace, type DiskSpaceDependencies } from "../../src/replication/disk-space.ts";
 import { RaftCommitLog } from "../../src/replication/raft-commit-log.ts";
@@ -16,7 +17,7 @@ async function proposeOnFullDisk(isFreed: boolean) {
   let answers: PromiseSettledResult<unknown>[] = [];
   const node = {
     role: "leader",
-    core: { term: 1 },
+    core: { term: 1, state: {} },
     shortenLog: () => undefined,
     submitFor: (command: Uint8Array, submitter: Submitter) => {
       logged.push(decodeCommand(command).batch.length);
@@ -40,7 +41,7 @@ async function proposeOnFullDisk(isFreed: boolean) {
       node: () => node,
       handOver: () => undefined,
     } as unknown as DiskSpaceDependencies);
-    const machine = { nowTs: 0 } as StoreMachine;
+    const machine = { nowTs: 0, pace: new ApplyPace(clock) } as StoreMachine;
     const log = new RaftCommitLog({
       clock,
       node,

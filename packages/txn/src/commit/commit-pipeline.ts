@@ -524,7 +524,8 @@ export class CommitPipeline {
         onPublished,
         onFailed,
       };
-      const plain = { batch, keys, number, dependency: write, history, listener };
+      const requester = owner?.requester;
+      const plain = { batch, keys, number, dependency: write, history, listener, requester };
       const commit = withSpans(plain, owner?.span);
       this.#addChanges(commit);
     });

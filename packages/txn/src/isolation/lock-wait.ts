@@ -1,12 +1,8 @@
-import type { CancelSignal, KvsError, Span } from "@kvs/env";
+import type { KvsError, Span } from "@kvs/env";
+import type { CommitRequester } from "../store/commit-log.ts";
 
 /** The client request on whose behalf a write or a transaction takes its locks. */
-export interface Requester {
-  /**
-   * Cancels the request. Once it fires, lock waits fail with its reason, which is a `KvsError`
-   * whose `outcome` is `"none"`.
-   */
-  readonly kill?: CancelSignal | undefined;
+export interface Requester extends CommitRequester {
   /** The request's tracing span. Absent unless the request is traced. */
   readonly span?: Span | undefined;
   /** Names the tenant or account whose quota of lock waits this request counts against. */

@@ -1,5 +1,5 @@
 /** The interface between the [commit pipeline](../commit/commit-pipeline.ts) and a log. */
-import { type Clock, type KvsError, type Span } from "@kvs/env";
+import { type CancelSignal, type Clock, type KvsError, type Span } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "../base/timestamp.ts";
 
 /**
@@ -102,11 +102,24 @@ export interface Commit {
   /** Returns the individual writes that produced the batch, in order, for the change log. */
   readonly history: (() => Iterable<PastWrite>) | undefined;
   readonly listener: CommitListener;
+  /** The request that commits. A log that delays the commit may fail it when the request ends. */
+  readonly requester?: CommitRequester | undefined;
   /**
    * The parent of the tracing spans that the commit log creates. Absent unless the request is
    * traced.
    */
   readonly span?: Span;
+}
+
+/** The parts of a `Requester` that end its waits. Deadlines are times on the monotonic clock. */
+export interface CommitRequester {
+  /**
+   * Cancels the request. Once it fires, waits fail with its reason, which is a `KvsError` whose
+   * `outcome` is `"none"`. If its `deadlineMs` is set, the signal will fire at that time.
+   */
+  readonly kill?: (CancelSignal & { readonly deadlineMs?: number | undefined }) | undefined;
+  /** When a request without `kill` times out. */
+  readonly deadlineMs?: number | undefined;
 }
 
 /**

@@ -112,7 +112,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * transaction like an autocommit write.
    */
   isAutocommit = false;
-  /** The request for which the transaction was begun, if `isAutocommit` is set. */
+  /** The request for which the transaction was begun if `isAutocommit` is set, or else its commit. */
   requester: Requester | undefined = undefined;
   /**
    * The keys that the transaction would have locked. Set only in the temporary transaction that a

@@ -48,6 +48,7 @@ const CHECKS: Readonly<Record<string, string>> = {
   memory: "is using far more memory than it is configured to use",
   disk_space: "is running out of disk space",
   disk_speed: "has a slow disk",
+  backlog: "applies writes slower than they arrive",
   network: "is at its limit of connections or requests, or is shutting down",
   certificate: "has a certificate that expires soon, or has expired",
   audit: "cannot write its audit log, or has lost records",

@@ -49,8 +49,8 @@ export interface MemberService {
   readonly formats: FormatGate;
   readonly locations: MemberLocations;
   readonly lostDisk: LostDiskCheck;
-  /** Hands leadership to the best successor, if there is one. @throws {KvsError} as `Leadership.transfer`. */
-  handOver(): Promise<void>;
+  /** Hands leadership to `Quorum.successor`, if there is one. @throws {KvsError} as `Leadership.transfer`. */
+  handOver(candidates?: readonly NodeId[]): Promise<void>;
   /** Tells where this node is reached: host and port. */
   listensAt(address: string): void;
   /** A node of this cluster, or of another one, opened a connection and says where it listens. */
@@ -81,7 +81,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
     ...(isRenamed(roster, cluster) && { name: cluster.nodeName }),
   });
   const transfer = (to: NodeId | undefined): Promise<void> => replica.leadership.transfer(to);
-  const handOver = (): Promise<void> => transfer(quorum.successor());
+  const handOver: MemberService["handOver"] = (among) => transfer(quorum.successor(among));
   state.onDamagedSnapshot = () => void transfer(quorum.readySuccessor()).catch(ignoreFailure);
   const steady = new SteadyMembers(clock, node, quorum);
   const keeper = new MembershipReconciler({

@@ -73,12 +73,15 @@ export class Quorum {
   /**
    * The best next leader: the active voter with data, other than this node, that has the longest log. A voter in the
    * preferred region comes first if it has all that is committed.
+   *
+   * @param candidates Default: all voters.
    */
-  successor(): NodeId | undefined {
+  successor(candidates?: readonly NodeId[]): NodeId | undefined {
     const { incoming, witnesses } = this.#node.configuration;
     const others = (this.#node.core.state.leading?.others ?? []).filter(({ id }) => {
       return (
         incoming.includes(id) &&
+        candidates?.includes(id) !== false &&
         !witnesses.includes(id) &&
         this.isActive(id) &&
         !this.isWithdrawn(id)

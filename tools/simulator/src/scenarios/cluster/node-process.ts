@@ -25,7 +25,9 @@ export async function runNode(
   const environment = withMemory(
     fleet,
     name,
-    knobs.focus === undefined ? world : withSmallThresholds(world, simulation.seed),
+    knobs.focus === undefined
+      ? withBacklog(fleet, world)
+      : withSmallThresholds(world, simulation.seed),
   );
   // History would fill a tight disk for good.
   const hasHistory = knobs.focus !== undefined && knobs.diskBytes === undefined;
@@ -108,4 +110,14 @@ function withMemory(fleet: ClusterFleet, name: string, environment: Environment)
   const memory = new MemoryBudget(requestBytes);
   fleet.budgets.set(name, memory);
   return { ...environment, memory };
+}
+
+/** In a quarter of the plain runs, every write in flight is a backlog, for which later writes wait. */
+function withBacklog({ deps }: ClusterFleet, world: Environment): Environment {
+  const { extension, knobs, simulation } = deps;
+  if (extension !== undefined || knobs.hasStress === true || simulation.seed % 4 !== 3)
+    return world;
+  const threshold = (name: string, usual: number): number =>
+    name === "server.backlogMs" ? -1 : usual;
+  return { ...world, hooks: { ...world.hooks, threshold } };
 }
