@@ -21,6 +21,12 @@ const YOUNG_MEMORY_MB = 16;
 const THREADS_FLAG = "--v8-pool-size";
 const THREADS_DEFAULT = 4;
 /**
+ * Each read of a page holds one of libuv's threads, and a network volume answers dozens at once.
+ * libuv reads the variable when its pool is first used, which loading this module has already done.
+ */
+const POOL_VARIABLE = "UV_THREADPOOL_SIZE";
+const POOL_THREADS = "64";
+/**
  * In a control group smaller than this, long buffers that are freed have to go back to the system at once. glibc keeps
  * them, up to 32 MB each, unless the threshold is fixed when the process starts: M_MMAP_THRESHOLD in mallopt(3). After
  * some batches of 30 MB that was 150 MB.
@@ -59,11 +65,12 @@ function startAnewIfNeeded(): void {
   if (!canStartAnew()) return;
   const missing = missingFlags();
   const threshold = env["MALLOC_MMAP_THRESHOLD_"] === undefined ? mmapThreshold() : undefined;
-  if (missing.length === 0 && threshold === undefined) return;
+  if (missing.length === 0 && threshold === undefined && env[POOL_VARIABLE] !== undefined) return;
 
   const flags = [...missing, ...execArgv];
   const parameters = process.argv.slice(1);
   const variables: NodeJS.ProcessEnv = { ...env, [ANEW_VARIABLE]: String(process.pid) };
+  variables[POOL_VARIABLE] ??= POOL_THREADS;
   if (threshold !== undefined) variables["MALLOC_MMAP_THRESHOLD_"] = threshold;
   try {
     // If the system refuses, Node.js 24 aborts the process, and newer ones throw (nodejs/node#62878). So a child tries it first.

@@ -382,6 +382,22 @@ test.each([
   expect(stderr.trim()).toBe(flags);
 });
 
+test.each([
+  { given: undefined, size: "64" },
+  { given: "8", size: "8" },
+])("with UV_THREADPOOL_SIZE=$given its thread pool has $size threads", ({ given, size }) => {
+  const preload = join(folder, "pool.cjs");
+  writeFileSync(
+    preload,
+    'process.on("exit", () => console.error(process.env.UV_THREADPOOL_SIZE));',
+  );
+  const env = { ...process.env, NODE_OPTIONS: `--require ${preload}`, UV_THREADPOOL_SIZE: given };
+
+  const { stderr } = spawnSync(process.execPath, [MAIN, "--version"], { encoding: "utf8", env });
+
+  expect(stderr.trim()).toBe(size);
+});
+
 test("it starts where it cannot start anew: its Node.js was removed, or its system knows no such call", async () => {
   const node = join(folder, "node");
   try {

@@ -170,6 +170,7 @@ export class Replay {
       throw archiveError("ARCHIVE_UNKNOWN_VERSION", message, { details: { object: name, format } });
     }
     await store.raiseFormat(format);
+    store.replicated.expect(wanted);
     while (at < wanted.length) {
       throwIfCanceled(target.signal);
       const end = store.replicated.applyRun(wanted, at);
@@ -178,6 +179,7 @@ export class Replay {
       if (applying !== undefined) await applying;
       at = Math.max(end, at + 1);
     }
+    store.replicated.expect([]);
     return wanted.length === commits.length;
   }
 }

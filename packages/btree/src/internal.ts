@@ -40,6 +40,7 @@ export {
   entryInfo,
   leafVersion,
 } from "./tree-page.ts";
+export { UpcomingPages, type UpcomingRange, type ValuePages } from "./upcoming-pages.ts";
 export { countValues, hasSameKey } from "./vacuum.ts";
 export { ValueFilter } from "./value-filter.ts";
 export { MovableValue, ValueMove, valueMovesOf } from "./value-move.ts";

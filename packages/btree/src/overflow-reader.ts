@@ -25,6 +25,7 @@ import { type ValuePacking, unpackValue } from "./overflow-packing.ts";
 import { type PageReader } from "./page-writer.ts";
 import { requirePiece } from "./shared-pages.ts";
 import { cellValueAt, cellValueLength } from "./tree-page.ts";
+import { type UpcomingPages } from "./upcoming-pages.ts";
 import { type ValueTail } from "./value-tail.ts";
 
 /**
@@ -88,6 +89,12 @@ export class OverflowReader {
       throw damagedValue("checksum mismatch", { length: bytes.length });
     }
     return bytes;
+  }
+
+  /** Adds the pages that remain to be read, as far as they are known. */
+  forecast(upcoming: UpcomingPages): void {
+    this.#bytes?.forecast(upcoming);
+    upcoming.addExtent({ first: this.#value.tail?.page ?? NO_PAGE, count: 1 });
   }
 
   #copyTail(tail: ValueTail, target: Uint8Array): void {
@@ -181,6 +188,14 @@ class ExtentBytes {
     }
     assert(this.#done === this.#length, "the extents hold exactly the bytes");
     return this.#target;
+  }
+
+  forecast(upcoming: UpcomingPages): void {
+    for (let at = this.#extent; at < this.#extents.length && !upcoming.isFull; at++) {
+      const { first, count } = this.#extents[at]!;
+      const done = at === this.#extent ? this.#page : 0;
+      upcoming.addExtent({ first: (first + done) as PageId, count: count - done });
+    }
   }
 
   #copy(id: PageId, runPages: number): void {

@@ -21,7 +21,7 @@ import {
   writeOverflow,
 } from "./overflow-value.ts";
 import { type PageReader } from "./page-writer.ts";
-import { NEWEST_VERSION } from "./probe.ts";
+import { NEWEST_VERSION, type Probe } from "./probe.ts";
 import { writeRowReplace } from "./row.ts";
 import { lowerBound } from "./search.ts";
 import { SharedPages, hasRoomFor } from "./shared-pages.ts";
@@ -70,6 +70,11 @@ export class TailMove {
     this.#shared = new SharedPages(tree, writer);
     this.#descent.probe.set(this.#key, 0, NEWEST_VERSION);
     this.#descent.restart();
+  }
+
+  /** The position at which the next step begins. */
+  get place(): Probe {
+    return this.#descent.probe;
   }
 
   /**

@@ -74,6 +74,11 @@ export class TreeFill {
     this.#aim(probe.bytes, probe.length, probe.version);
   }
 
+  /** The position at which the next step begins. */
+  get place(): Probe {
+    return this.#look.probe;
+  }
+
   /**
    * Examines one leaf, and fills it if that is worthwhile.
    *

@@ -12,7 +12,7 @@ import {
 } from "./overflow-value.ts";
 import { writeRemove } from "./page-op.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
-import { NEWEST_VERSION } from "./probe.ts";
+import { NEWEST_VERSION, type Probe } from "./probe.ts";
 import { RowFinder } from "./row-finder.ts";
 import { writeRowInsert } from "./row.ts";
 import { lowerBound } from "./search.ts";
@@ -29,6 +29,7 @@ import {
 } from "./tree-page.ts";
 import { TreeSplit } from "./tree-split.ts";
 import { type TreeState } from "./tree-state.ts";
+import { type UpcomingPages } from "./upcoming-pages.ts";
 import { writePageAs } from "./write-page-as.ts";
 
 /** Pages moved by one step. It needs twice as many frames, and three more for the leaf and two bitmap pages. */
@@ -87,6 +88,11 @@ export class ValueMove {
     this.#descent = new Descent(tree, pages);
     this.#split = new TreeSplit(tree, pages, writer);
     this.#aim(0, NEWEST_VERSION);
+  }
+
+  /** The position at which the next step begins. */
+  get place(): Probe {
+    return this.#descent.probe;
   }
 
   /**
@@ -263,6 +269,11 @@ export class MovableValue {
   read(): Uint8Array {
     if (this.#moveCount !== valueMovesOf(this.#found.tree)) this.#findAgain();
     return this.#reader.read();
+  }
+
+  /** Adds the pages that remain to be read, as far as they are known. */
+  forecast(upcoming: UpcomingPages): void {
+    this.#reader.forecast(upcoming);
   }
 
   #findAgain(): void {

@@ -91,6 +91,11 @@ export interface Disk {
    */
   overwritingTakesSpace?(path: string): boolean;
   /**
+   * The number of reads that may be under way before anybody waits for them, without delaying
+   * writes and syncs. If it is absent, reads do not compete with those for threads.
+   */
+  readonly backgroundReadsMax?: number | undefined;
+  /**
    * Returns a read-only view of this disk, so that several processes can read the same files at
    * once. If the method is absent, the processes must take turns by using `lock`.
    */

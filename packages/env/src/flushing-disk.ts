@@ -87,6 +87,10 @@ export class FlushingDisk implements Disk {
     return this.#disk.space(path);
   }
 
+  get backgroundReadsMax(): number | undefined {
+    return this.#disk.backgroundReadsMax;
+  }
+
   overwritingTakesSpace(path: string): boolean {
     return this.#disk.overwritingTakesSpace?.(path) ?? false;
   }

@@ -4,6 +4,7 @@ import { NO_PAGE, type PageId } from "./page-id.ts";
 import { type PageLoader } from "./page-loader.ts";
 import { PageMiss } from "./page-miss.ts";
 import { closed } from "./pager-error.ts";
+import { type PageForecast, type ReadAhead } from "./read-ahead.ts";
 import { type Attempt, type FrameAllocator } from "./frame-allocator.ts";
 
 /** A body that misses more pages than this is taken for one that makes no progress. */
@@ -20,6 +21,7 @@ export interface AttemptRunnerDependencies {
   readonly cache: FrameCache;
   readonly allocator: FrameAllocator;
   readonly loader: PageLoader;
+  readonly ahead: ReadAhead;
   grow(pages: number): Promise<void>;
 }
 
@@ -54,6 +56,7 @@ export class AttemptRunner {
     miss.frames = frames;
     miss.pages = pages;
     this.misses++;
+    if (pageId !== NO_PAGE) this.#deps.ahead.noteMiss(pageId);
     throw miss;
   }
 
@@ -93,7 +96,7 @@ export class AttemptRunner {
     }
   }
 
-  async run<T>(body: () => T): Promise<T> {
+  async run<T>(body: () => T, forecast?: PageForecast): Promise<T> {
     const { path, allocator } = this.#deps;
     let attempt: Attempt | undefined;
     try {
@@ -107,7 +110,7 @@ export class AttemptRunner {
         }
         assert(misses < MISSES_MAX, "a body makes progress from run to run");
         attempt ??= allocator.begin();
-        await this.#provide(attempt).catch((error: unknown) => {
+        await this.#provide(attempt, forecast).catch((error: unknown) => {
           throw this.#isClosed ? closed(path) : error;
         });
       }
@@ -117,12 +120,15 @@ export class AttemptRunner {
   }
 
   /** Provides what the last miss asked for. */
-  async #provide(attempt: Attempt): Promise<void> {
-    const { cache, allocator, loader } = this.#deps;
+  async #provide(attempt: Attempt, forecast: PageForecast | undefined): Promise<void> {
+    const { cache, allocator, loader, ahead } = this.#deps;
     const { pageId, runPages, frames, pages } = this.#miss;
     cache.endPeriod();
-    if (pageId !== NO_PAGE) await loader.load(attempt, pageId, runPages);
-    else if (pages > 0) await this.#deps.grow(pages);
+    if (pageId !== NO_PAGE) {
+      const loading = loader.load(attempt, pageId, runPages);
+      if (forecast !== undefined) ahead.request(forecast);
+      await loading;
+    } else if (pages > 0) await this.#deps.grow(pages);
     else await allocator.take(attempt, frames, true);
   }
 }

@@ -154,13 +154,13 @@ export class FrameCache extends ManyFields {
   }
 
   /** Makes a taken frame the place of this page, whose bytes are in it or will be at once. */
-  install(id: PageId, frame: Frame): void {
+  install(id: PageId, frame: Frame, isAhead: boolean = false): void {
     assert(this.#state[frame] === TAKEN, "a page goes into a taken frame");
     assert(this.recLsn[frame] === CLEAN, "an empty frame is clean");
     this.#table.add(id, frame);
     this.#state[frame] = RESIDENT;
     this.pageOf[frame] = id;
-    this.#replacement.add(frame, id, this.#period);
+    this.#replacement.add(frame, id, this.#period, isAhead);
   }
 
   /** Forgets a page, dirty or not, if it is resident. Its frame is free at once or when unpinned. */

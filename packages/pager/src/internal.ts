@@ -22,3 +22,4 @@ export {
 export { NO_PAGE } from "./page-id.ts";
 export { PageMiss } from "./page-miss.ts";
 export { findPageFault, sealedKeyOf } from "./page-seal.ts";
+export { type PageForecast } from "./read-ahead.ts";

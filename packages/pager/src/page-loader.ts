@@ -10,7 +10,7 @@ import { type PageSealer } from "./page-sealer.ts";
 import { corruptPage, lostWrite } from "./pager-error.ts";
 import { Quarantine, isDamage } from "./quarantine.ts";
 import { ABSENT } from "./page-table.ts";
-import { ReadAhead } from "./read-ahead.ts";
+import { SequentialReads } from "./sequential-reads.ts";
 import { ReadAround } from "./read-around.ts";
 import { RunReader } from "./run-reader.ts";
 import { type Attempt, type FrameAllocator } from "./frame-allocator.ts";
@@ -24,6 +24,8 @@ const READS_MAX = 2;
 interface Loading {
   readonly attempts: Attempt[];
   done: Promise<unknown>;
+  /** Whether `ReadAhead` began the read. */
+  readonly isAhead: boolean;
 }
 
 export interface PageLoaderDependencies {
@@ -56,13 +58,15 @@ export interface PageLoaderDependencies {
  */
 export class PageLoader {
   reads = 0;
+  /** Whether the latest try to read within the turn failed, as it does if the disk must be asked. */
+  isDiskSlow = false;
   readonly quarantine: Quarantine = new Quarantine();
   readonly #deps: PageLoaderDependencies;
   readonly #loading = new FreshMap<PageId, Loading>();
   /** How long quick reads may hold up a turn. */
   readonly #budget: TurnBudget;
   readonly #around: ReadAround;
-  readonly #ahead: ReadAhead;
+  readonly #sequential: SequentialReads;
   readonly #runs: RunReader;
 
   constructor(environment: Environment, deps: PageLoaderDependencies) {
@@ -70,7 +74,7 @@ export class PageLoader {
     this.#budget = TurnBudget.of(environment.clock);
     this.#around = new ReadAround(environment, deps.file.file, deps.cache.frameCount);
     this.#runs = new RunReader(deps.file.file, deps.cache.frameCount);
-    this.#ahead = new ReadAhead(deps.cache.frameCount);
+    this.#sequential = new SequentialReads(deps.cache.frameCount);
   }
 
   /**
@@ -112,6 +116,46 @@ export class PageLoader {
     const frame = this.#takeFrameFor(id);
     if (frame === ABSENT || this.#tryRead(id, frame, 1)) return undefined;
     return this.#beginRead(id, frame, [], 1);
+  }
+
+  /**
+   * Reads consecutive pages that are lacking, for `ReadAhead`. It reports no failure: a page that
+   * does not arrive is read again by the attempt that needs it.
+   */
+  readAhead(first: PageId, count: number): Promise<void> {
+    const { cache, allocator } = this.#deps;
+    const loadings: Loading[] = [];
+    const done = this.#runs.read(first, count, (run) => {
+      for (const [at, loading] of loadings.entries()) {
+        const id = (first + at) as PageId;
+        if (this.#loading.get(id) !== loading) continue;
+        this.#loading.delete(id);
+        if (!this.#takeIn(id, run, at, true)) continue;
+        for (const attempt of loading.attempts) allocator.pin(attempt, cache.frameOf(id));
+      }
+      allocator.serve();
+    });
+    for (let at = 0; at < count; at++) {
+      loadings.push({ attempts: [], done, isAhead: true });
+      this.#loading.set((first + at) as PageId, loadings[at]!);
+    }
+    return done;
+  }
+
+  isReadingAhead(id: PageId): boolean {
+    return this.#loading.get(id)?.isAhead === true;
+  }
+
+  /** Whether the file is where this page has to come from, and nobody is reading it. */
+  isLacking(id: PageId): boolean {
+    const { cache, writeBack } = this.#deps;
+    if (cache.frameOf(id) !== ABSENT || this.#loading.has(id)) return false;
+    return !this.quarantine.has(id) && !writeBack.isWriting(id);
+  }
+
+  /** The most pages that a read of this page may cover now. */
+  runPagesMax(id: PageId): number {
+    return Math.max(1, this.#runs.allowed(id, Infinity));
   }
 
   /**
@@ -199,20 +243,13 @@ export class PageLoader {
   #runFrom(id: PageId, wanted: number): number {
     if (wanted === 1 || this.#deps.allocator.isWaitedFor || this.#deps.writeBack.isWriting(id))
       return 1;
-    let count = Math.max(1, this.#runs.allowed(id, wanted));
-    while (count > 1 && !this.#isLacking((id + count - 1) as PageId)) count--;
+    let count = Math.min(wanted, this.runPagesMax(id));
+    while (count > 1 && !this.isLacking((id + count - 1) as PageId)) count--;
     return count;
   }
 
-  /** Whether the file is where this page has to come from, and nobody is reading it. */
-  #isLacking(id: PageId): boolean {
-    const { cache, writeBack } = this.#deps;
-    if (cache.frameOf(id) !== ABSENT || this.#loading.has(id)) return false;
-    return !this.quarantine.has(id) && !writeBack.isWriting(id);
-  }
-
   #beginRead(id: PageId, frame: Frame, attempts: Attempt[], count: number): Promise<void> {
-    const loading: Loading = { attempts, done: Promise.resolve() };
+    const loading: Loading = { attempts, done: Promise.resolve(), isAhead: false };
     this.#loading.set(id, loading);
     return (loading.done = this.#read(id, frame, loading, count));
   }
@@ -255,9 +292,9 @@ export class PageLoader {
       }
       return this.#fill(first, frame, run);
     });
-    const loading: Loading = { attempts: [], done };
+    const loading: Loading = { attempts: [], done, isAhead: false };
     for (let id = first; id < first + count; id++)
-      if (this.#isLacking(id)) this.#loading.set(id, loading);
+      if (this.isLacking(id)) this.#loading.set(id, loading);
     return done;
   }
 
@@ -283,10 +320,19 @@ export class PageLoader {
    * for the slow way to find, and to tell.
    */
   #tryRead(id: PageId, frame: Frame, runPages: number): boolean {
-    const { cache, writeBack } = this.#deps;
+    const { writeBack } = this.#deps;
     if (this.quarantine.has(id) || writeBack.isWriting(id) || this.#budget.isSpent()) return false;
     const count = this.#runFrom(id, runPages);
-    if (count > 1) return this.#tryReadRun(id, frame, count, runPages);
+    const isRead =
+      count > 1
+        ? this.#tryReadRun(id, frame, count, runPages)
+        : this.#tryReadPage(id, frame, runPages);
+    this.isDiskSlow = !isRead;
+    return isRead;
+  }
+
+  #tryReadPage(id: PageId, frame: Frame, runPages: number): boolean {
+    const { cache } = this.#deps;
     const target = cache.memory.bytes(frame);
     try {
       if (this.#around.tryRead(id, target) !== PAGE_BYTES) return false;
@@ -297,7 +343,7 @@ export class PageLoader {
     }
     this.reads++;
     cache.install(id, frame);
-    if (runPages === 1) this.#readAhead(id, 1);
+    if (runPages === 1) this.#continueSequence(id, 1);
     return true;
   }
 
@@ -307,7 +353,7 @@ export class PageLoader {
     this.reads++;
     this.#deps.cache.install(first, frame);
     this.#takeRun(first, run);
-    if (count === wanted) this.#readAhead(first, count);
+    if (count === wanted) this.#continueSequence(first, count);
     return true;
   }
 
@@ -315,10 +361,10 @@ export class PageLoader {
    * Brings in the pages behind those that were just read, if somebody reads them in their order. What is wrong
    * with one of them is reported when it is asked for.
    */
-  #readAhead(first: PageId, readCount: number): void {
+  #continueSequence(first: PageId, readCount: number): void {
     const next = (first + readCount) as PageId;
-    const count = this.#runs.allowed(next, this.#ahead.pagesBehind(first, readCount));
-    if (count === 0 || this.#deps.allocator.isWaitedFor) return;
+    const count = this.#runs.allowed(next, this.#sequential.pagesBehind(first, readCount));
+    if (count <= 0 || this.#deps.allocator.isWaitedFor) return;
     this.#takeRun(next, this.#runs.readNow(next, count, false));
   }
 
@@ -326,7 +372,7 @@ export class PageLoader {
   #takeRun(first: PageId, run: Uint8Array): void {
     for (let at = 0; at * PAGE_BYTES < run.length; at++) {
       const id = (first + at) as PageId;
-      if (this.#isLacking(id) && !this.#takeIn(id, run, at)) return;
+      if (this.isLacking(id) && !this.#takeIn(id, run, at)) return;
     }
   }
 
@@ -334,7 +380,7 @@ export class PageLoader {
    * Makes the page at this position of a run resident, if there is room and it passes. Returns whether it did: behind a page that
    * does not pass, the file mostly has unused pages, each of which would cost an error.
    */
-  #takeIn(id: PageId, run: Uint8Array, at: number): boolean {
+  #takeIn(id: PageId, run: Uint8Array, at: number, isAhead: boolean = false): boolean {
     const { cache } = this.#deps;
     if (cache.freeCount === 0 && !cache.evict(true)) return false;
     const frame = cache.take();
@@ -343,7 +389,7 @@ export class PageLoader {
       return false;
     }
     this.reads++;
-    cache.install(id, frame);
+    cache.install(id, frame, isAhead);
     return true;
   }
 

@@ -6,6 +6,7 @@ import { PageLoader } from "./page-loader.ts";
 import { type PageSealer } from "./page-sealer.ts";
 import { type PagerOptions } from "./pager-options.ts";
 import { FrameAllocator } from "./frame-allocator.ts";
+import { ReadAhead } from "./read-ahead.ts";
 import { WriteBack } from "./write-back.ts";
 import { WrittenLsns } from "./written-lsns.ts";
 
@@ -24,6 +25,7 @@ export interface PagerDependencies {
   readonly allocator: FrameAllocator;
   readonly writeBack: WriteBack;
   readonly loader: PageLoader;
+  readonly ahead: ReadAhead;
 }
 
 /** Puts them together around an open file. */
@@ -59,5 +61,5 @@ export function makeParts(
     epoch: options.epoch,
     logEndLsn: gate.durableLsn,
   });
-  return { ...parts, loader };
+  return { ...parts, loader, ahead: new ReadAhead(environment, loader, frameCount) };
 }

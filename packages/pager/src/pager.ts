@@ -20,6 +20,7 @@ import { closed, corruptPage } from "./pager-error.ts";
 import { type PagerOptions, type PagerStats } from "./pager-options.ts";
 import { type PagerDependencies, makeParts } from "./pager-parts.ts";
 import { type FrameAllocator } from "./frame-allocator.ts";
+import { type PageForecast } from "./read-ahead.ts";
 import { TailTrimmer, type TrimOptions } from "./tail-trimmer.ts";
 import { type FlushOptions, type WriteBack } from "./write-back.ts";
 
@@ -177,6 +178,20 @@ export class Pager {
    */
   preload(id: PageId): Promise<void> | undefined {
     return id < HEADER_COPIES || this.#attempts.isClosed ? undefined : this.#loader.preload(id);
+  }
+
+  /**
+   * Internal to KVS. Starts reading the pages that a reader will need soon; see `ReadAhead`. Call
+   * it right after an attempt has begun to wait, or has ended. It does nothing, and does not call
+   * `forecast`, unless the latest miss was unexpected and had to wait for the disk.
+   */
+  readAhead(forecast: PageForecast): void {
+    this.#deps.ahead.requestOnce(forecast);
+  }
+
+  /** Internal to KVS. Runs `body` like `attempt`, and reads ahead at its misses. */
+  attemptReadingAhead<T>(body: () => T, forecast: PageForecast): Promise<T> {
+    return this.#attempts.run(body, forecast);
   }
 
   /**
@@ -543,6 +558,7 @@ export class Pager {
   async close(): Promise<void> {
     if (this.#attempts.isClosed) return;
     this.#attempts.close();
+    this.#deps.ahead.close();
     const error = closed(this.#path);
     this.#writeBack.poison(error);
     this.#allocator.close(error);

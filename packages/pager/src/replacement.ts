@@ -5,6 +5,8 @@ import { type Frame } from "./page-miss.ts";
 const NONE = -1;
 /** A tenth of the frames is for pages on trial. */
 const TRIAL_DIVISOR = 10;
+/** A page that was read ahead is kept until this part of the frames has got other pages. */
+const AHEAD_DIVISOR = 16;
 /** Pages remembered that left on trial, for each frame: at least two. */
 const REMEMBERED_PER_FRAME = 2;
 /** The mean is over about as many samples. */
@@ -31,7 +33,11 @@ const BLOCKED_STEPS = 16;
  * the pages that came first stay, which is about the best that can be done; and pages that are used
  * often are there as with SIEVE.
  *
- * In both queues a hand goes from the oldest page towards the newest. In main it passes over pages
+ * A page that was read ahead first waits in a third queue, *ahead*, which counts towards the tenth. It goes from there
+ * only if no other page can. Otherwise the next pages would evict it whenever a long write has made the rest dirty. Its
+ * uses in that queue do not count, or a scan would move all of its pages to main.
+ *
+ * In trial and main a hand goes from the oldest page towards the newest. In main it passes over pages
  * that were used since it came by last, and takes the first that was not; used pages keep their place.
  *
  * A long write fills a queue with dirty pages, none of which may go. Searching all of it for each new page
@@ -44,7 +50,7 @@ const BLOCKED_STEPS = 16;
  * SIEVE never hit and the optimum is 63 %. Admitting every remembered page, as S3-FIFO does, lost a quarter of the hits in a
  * loop over twice the cache. The price is that LRU hits up to 2.5 % more often when the whole working set changes.
  *
- * Cost: no allocation; 33 to 49 bytes a frame.
+ * Cost: no allocation; 34 to 50 bytes a frame.
  * Source: the queues after Yang et al., "FIFO queues are all you need for cache eviction" (SOSP 2023);
  * the hand after Zhang et al., "SIEVE is Simpler than LRU" (NSDI 2024); comparing idle times after
  * Jiang & Zhang, "LIRS" (SIGMETRICS 2002); correlated uses after O'Neil et al., "LRU-K" (SIGMOD 1993).
@@ -52,16 +58,22 @@ const BLOCKED_STEPS = 16;
 export class Replacement extends ManyFields {
   /** The period in which a frame was used last. Written by the cache on every use. */
   readonly used: Int32Array;
-  /** The last use that a hand has seen. */
+  /** The last use that a hand has seen. In the queue ahead: `#addCount` when the page came. */
   readonly #seen: Int32Array;
   /** Towards the newest and towards the oldest; circular through each queue's sentinel. */
   readonly #newer: Int32Array;
   readonly #older: Int32Array;
+  /** Whether a frame is in main, or will be when it leaves the queue ahead. */
   readonly #isInMain: Uint8Array;
+  readonly #isAhead: Uint8Array;
   readonly #canGo: (frame: Frame) => boolean;
   readonly #trial: Queue;
   readonly #main: Queue;
+  readonly #ahead: Queue;
   readonly #trialMax: number;
+  readonly #aheadMax: number;
+  /** The pages that have come, modulo 2^32. */
+  #addCount = 0;
   readonly #frames: number;
   /** Pages that left on trial, by number, and the periods of their last use; 0 for none. */
   readonly #goneIds: Uint32Array;
@@ -77,16 +89,19 @@ export class Replacement extends ManyFields {
     super();
     this.used = new Int32Array(frames);
     this.#seen = new Int32Array(frames);
-    this.#newer = new Int32Array(frames + 2);
-    this.#older = new Int32Array(frames + 2);
+    this.#newer = new Int32Array(frames + 3);
+    this.#older = new Int32Array(frames + 3);
     this.#isInMain = new Uint8Array(frames);
+    this.#isAhead = new Uint8Array(frames);
     this.#trial = { sentinel: frames, hand: frames, count: 0, isBlocked: false };
     this.#main = { sentinel: frames + 1, hand: frames + 1, count: 0, isBlocked: false };
-    for (const { sentinel } of [this.#trial, this.#main]) {
+    this.#ahead = { sentinel: frames + 2, hand: frames + 2, count: 0, isBlocked: false };
+    for (const { sentinel } of [this.#trial, this.#main, this.#ahead]) {
       this.#newer[sentinel] = sentinel;
       this.#older[sentinel] = sentinel;
     }
     this.#trialMax = Math.max(1, Math.floor(frames / TRIAL_DIVISOR));
+    this.#aheadMax = Math.ceil(frames / AHEAD_DIVISOR);
     this.#frames = frames;
     this.#canGo = canGo;
     let remembered = 1;
@@ -97,13 +112,16 @@ export class Replacement extends ManyFields {
   }
 
   /** Puts a frame, with the page that came into it, at the newest end of its queue. */
-  add(frame: Frame, id: PageId, period: number): void {
+  add(frame: Frame, id: PageId, period: number, isAhead: boolean = false): void {
     this.used[frame] = period;
-    this.#seen[frame] = period;
+    this.#addCount = (this.#addCount + 1) | 0;
+    this.#seen[frame] = isAhead ? this.#addCount : period;
     this.#sampleIdleTime(period);
-    const isFilling = this.#trial.count + this.#main.count < this.#frames - this.#trialMax;
-    if (isFilling || this.#isWanted(id, period)) this.#link(frame, this.#main);
-    else this.#link(frame, this.#trial);
+    if (this.#ahead.count > 0) this.#releaseOldestAhead();
+    const count = this.#trial.count + this.#main.count + this.#ahead.count;
+    const isForMain = count < this.#frames - this.#trialMax || this.#isWanted(id, period);
+    this.#link(frame, isAhead ? this.#ahead : isForMain ? this.#main : this.#trial);
+    this.#isInMain[frame] = isForMain ? 1 : 0;
   }
 
   /** The page leaves the cache for another: it is remembered if it was on trial. */
@@ -115,7 +133,7 @@ export class Replacement extends ManyFields {
   }
 
   remove(frame: Frame): void {
-    const queue = this.#isInMain[frame] === 1 ? this.#main : this.#trial;
+    const queue = this.#isAhead[frame] === 1 ? this.#ahead : this.#homeOf(frame);
     const older = this.#older[frame]!;
     const newer = this.#newer[frame]!;
     if (queue.hand === frame) queue.hand = newer;
@@ -130,7 +148,12 @@ export class Replacement extends ManyFields {
    * @param spared Pages used in this period are left alone; 0 for none.
    */
   choose(spared: number): Frame {
-    const isTrialShort = this.#trial.count < this.#trialMax;
+    const frame = this.#chooseInTrialOrMain(spared);
+    return frame === NONE ? this.#chooseAhead(spared) : frame;
+  }
+
+  #chooseInTrialOrMain(spared: number): Frame {
+    const isTrialShort = this.#trial.count + this.#ahead.count < this.#trialMax;
     const first = isTrialShort ? this.#main : this.#trial;
     const { isBlocked } = first;
     let frame = this.#search(first, spared, isBlocked ? BLOCKED_STEPS : Infinity);
@@ -181,6 +204,26 @@ export class Replacement extends ManyFields {
     return NONE;
   }
 
+  #chooseAhead(spared: number): Frame {
+    const { sentinel } = this.#ahead;
+    for (let frame = this.#newer[sentinel]!; frame !== sentinel; frame = this.#newer[frame]!)
+      if (this.#canGo(frame) && this.used[frame] !== spared) return frame;
+    return NONE;
+  }
+
+  /** Moves the oldest page of the queue ahead to trial or main, if its time there is over. */
+  #releaseOldestAhead(): void {
+    const frame = this.#newer[this.#ahead.sentinel]!;
+    if (((this.#addCount - this.#seen[frame]!) | 0) < this.#aheadMax) return;
+    this.remove(frame);
+    this.#seen[frame] = this.used[frame]!;
+    this.#link(frame, this.#homeOf(frame));
+  }
+
+  #homeOf(frame: Frame): Queue {
+    return this.#isInMain[frame] === 1 ? this.#main : this.#trial;
+  }
+
   #link(frame: Frame, queue: Queue): void {
     const newest = this.#older[queue.sentinel]!;
     this.#newer[newest] = frame;
@@ -188,6 +231,7 @@ export class Replacement extends ManyFields {
     this.#newer[frame] = queue.sentinel;
     this.#older[queue.sentinel] = frame;
     this.#isInMain[frame] = queue === this.#main ? 1 : 0;
+    this.#isAhead[frame] = queue === this.#ahead ? 1 : 0;
     queue.count++;
   }
 

@@ -69,9 +69,27 @@ export const mutants = [
     id: "pager.run-ignores-supersede",
     breaks: "a run brings back a page that was replaced while it was read",
     file: "packages/pager/src/page-loader.ts",
-    find: "if (this.#loading.get(id) !== loading) continue;",
-    replace: "if (this.#deps.cache.frameOf(id) !== ABSENT) continue;",
+    find: "!== loading) continue;\n        this.#loading.delete(id);\n        isTaking",
+    replace:
+      "!== loading && this.#deps.cache.frameOf(id) !== ABSENT) continue;\n        this.#loading.delete(id);\n        isTaking",
     tests: { "packages/pager/test/page-runs.slow.test.ts": "a run does not bring back a page" },
+  },
+  {
+    id: "pager.read-ahead-ignores-supersede",
+    breaks: "a read ahead brings back a page that was freed while it was read",
+    file: "packages/pager/src/page-loader.ts",
+    find: "!== loading) continue;\n        this.#loading.delete(id);\n        if (!this.#takeIn",
+    replace:
+      "!== loading && cache.frameOf(id) !== ABSENT) continue;\n        this.#loading.delete(id);\n        if (!this.#takeIn",
+    tests: { "packages/pager/test/read-ahead.test.ts": "a page that is freed while it is read" },
+  },
+  {
+    id: "pager.read-ahead-counts-as-use",
+    breaks: "pages that were read ahead evict the hot pages",
+    file: "packages/pager/src/page-loader.ts",
+    find: "this.#takeIn(id, run, at, true)",
+    replace: "this.#takeIn(id, run, at)",
+    tests: { "packages/pager/test/read-ahead.test.ts": "leaves the hot pages in the cache" },
   },
   {
     id: "pager.run-ignores-write",

@@ -1,104 +1,180 @@
 import { expect, test } from "vitest";
-import { type Pager, toPageId, toPageLsn } from "../src/index.ts";
-import { PageView } from "../src/page-view.ts";
-import { ReadAhead } from "../src/read-ahead.ts";
-import { type World, changePage, makeWorld, openPager, readPage, writePage } from "./fixture.ts";
+import { type PageId, PageView, type Pager, toPageId, toPageLsn } from "../src/index.ts";
+import {
+  PATH,
+  type World,
+  changePage,
+  makeWorld,
+  openExisting,
+  openPager,
+  readBody,
+  readPage,
+  writePage,
+} from "./fixture.ts";
 
-const FIRST = 3;
-const PAGES = 200;
+const PAGES = 2400;
+/** A forecast has 16 pages in such a cache. */
+const FRAMES = 512;
 
-/** A file of pages, each of its own number, none of them in a frame. */
-async function writtenPages(world: World, frames: number): Promise<Pager> {
-  const pager = await openPager(world, { frames: 256 });
-  await pager.grow(PAGES);
-  for (let id = FIRST; id < PAGES; id++) await writePage(pager, toPageId(id), id);
-  await pager.flushBefore(toPageLsn(1));
-  await pager.close();
-  return openPager(world, { frames });
+/** An empty cache on a file whose pages hold their numbers. */
+async function openCold(world: World, backgroundReadsMax = 8): Promise<Pager> {
+  const first = await openPager(world, { frames: 256 });
+  await first.grow(PAGES);
+  for (let id = 3; id < PAGES; id++) await writePage(first, toPageId(id), id);
+  await first.flushBefore(toPageLsn(1));
+  await first.close();
+  Object.assign(world.disk, { backgroundReadsMax });
+  return openExisting(world.environment, { frames: FRAMES });
 }
 
-/** Notes how many pages each read from now on asks for. */
-function noteReads(world: World): number[] {
+function pages(first: number, count: number, step: number): PageId[] {
+  return Array.from({ length: count }, (_, at) => toPageId(first + at * step));
+}
+
+/** Reads the page at `at`, and forecasts the pages from there on. */
+function readAt(pager: Pager, ids: readonly PageId[], at: number): Promise<number> {
+  const view = new PageView();
+  const read = (): number => {
+    pager.fetch(ids[at]!, view);
+    return readBody(view);
+  };
+  return pager.attemptReadingAhead(read, (pagesMax) => ids.slice(at, at + pagesMax));
+}
+
+async function readAll(pager: Pager, ids: readonly PageId[]): Promise<void> {
+  for (const [at, id] of ids.entries()) expect(await readAt(pager, ids, at)).toBe(id);
+}
+
+/** Records the pages of each read that a thread begins from now on. */
+function recordReads(world: World): number[] {
   const reads: number[] = [];
   world.onCall = ({ operation, bytes = 0 }) => {
-    if (operation === "readAtSync") reads.push(bytes / 4096);
+    if (operation === "readAt") reads.push(bytes / 4096);
     return undefined;
   };
   return reads;
 }
 
-test("who reads pages in their order is read for ahead, in larger and larger pieces", async () => {
-  const world = makeWorld({ plan: { inMemory: 1 } });
-  const pager = await writtenPages(world, 1024);
-  const reads = noteReads(world);
+test("a miss starts as many reads of its forecast as the disk allows, and each page is read once", async () => {
+  const world = makeWorld();
+  const pager = await openCold(world, 5);
+  const reads = recordReads(world);
+  const ids = pages(10, 100, 3);
 
-  for (let id = FIRST; id < PAGES; id++) expect(await readPage(pager, toPageId(id))).toBe(id);
+  const first = readAt(pager, ids, 0);
+  const begunCount = reads.length;
+  await first;
+  await readAll(pager, ids);
 
-  expect(reads.slice(0, 10)).toEqual([1, 1, 1, 1, 2, 1, 4, 1, 8, 1]);
-  expect(reads.length).toBeLessThan(PAGES / 4);
+  expect([begunCount, reads.length]).toEqual([1 + 5, 100]);
   await pager.close();
 });
 
-test("who reads here and there is not, nor who has a small cache", async () => {
-  for (const [frames, step] of [
-    [1024, 7],
-    [16, 1],
-  ] as const) {
-    const world = makeWorld({ plan: { inMemory: 1 } });
-    const pager = await writtenPages(world, frames);
-    const reads = noteReads(world);
+test.each([1, -1])("neighbors in a forecast with the step %i share a read", async (step) => {
+  const world = makeWorld();
+  const pager = await openCold(world);
+  const reads = recordReads(world);
 
-    for (let id = FIRST; id < PAGES; id += step) await readPage(pager, toPageId(id));
+  await readAll(pager, pages(100, 16, step));
 
-    expect(new Set(reads)).toEqual(new Set([1]));
-    await pager.close();
-  }
+  expect(reads).toEqual([1, 15]);
+  await pager.close();
 });
 
-test("pages that are changed, or damaged, are what they are to who comes to them", async () => {
+test("no forecast is made while the operating system has the pages", async () => {
   const world = makeWorld({ plan: { inMemory: 1 } });
-  const pager = await writtenPages(world, 1024);
-  await changePage(pager, toPageId(20), 1000, toPageLsn(2));
-  const file = await world.environment.disk.open("db/pages");
-  await file.writeAt(Uint8Array.of(1, 2, 3), 30 * 4096 + 1000);
+  const pager = await openCold(world);
+
+  await readAll(pager, pages(10, 20, 7));
+
+  expect(world.probes).not.toContain("pager.read-ahead");
+  await pager.close();
+});
+
+test("a page that is created while it is read ahead keeps its new content", async () => {
+  const pager = await openCold(makeWorld());
+  const ids = pages(10, 3, 2);
+
+  const reading = readAt(pager, ids, 0);
+  const writing = writePage(pager, ids[1]!, 7777, toPageLsn(2));
+  await Promise.all([reading, writing, readPage(pager, ids[2]!)]);
+
+  expect(await readPage(pager, ids[1]!)).toBe(7777);
+  await pager.close();
+});
+
+test("a page that is freed while it is read ahead does not enter the cache", async () => {
+  const pager = await openCold(makeWorld());
+  const ids = pages(10, 3, 2);
+
+  const reading = readAt(pager, ids, 0);
+  pager.drop(ids[1]!);
+  await Promise.all([reading, readPage(pager, ids[2]!)]);
+
+  expect(ids.map((id) => pager.lsnInMemory(id))).toEqual([1, 0, 1]);
+  await pager.close();
+});
+
+test("a damaged or missing page in a forecast is reported only to a reader of that page", async () => {
+  const world = makeWorld();
+  const pager = await openCold(world);
+  const file = await world.disk.open(PATH);
+  await file.writeAt(Uint8Array.of(1, 2, 3), 11 * 4096 + 1000);
   await file.close();
+  const ids = [20, 10, 11, 12, 0, 1_000_000].map((id) => id as PageId);
 
-  for (let id = FIRST; id < 50; id++) {
-    const reading = readPage(pager, toPageId(id));
-    if (id === 30) await expect(reading).rejects.toThrow("PAGER_CORRUPT_PAGE");
-    else expect(await reading).toBe(id === 20 ? 1000 : id);
+  const found = await Promise.all([0, 1, 3].map((at) => readAt(pager, ids, at)));
+
+  expect([found, pager.quarantined()]).toEqual([[20, 10, 12], []]);
+  await expect(readAt(pager, ids, 2)).rejects.toThrow("PAGER_CORRUPT_PAGE");
+  await pager.close();
+});
+
+test("a long scan that reads ahead leaves the hot pages in the cache", async () => {
+  const pager = await openCold(makeWorld());
+  const hot = pages(3, 400, 1);
+  for (const id of hot) await readPage(pager, id);
+  await readAll(pager, pages(404, 190, 2)); // fills the cache
+  const cached = hot.filter((id) => pager.lsnInMemory(id) > 0);
+
+  for (let first = 790; first < PAGES - 40; first += 40) {
+    const ids = pages(first, 16, 2);
+    await readAt(pager, ids, 0);
+    await readPage(pager, ids.at(-1)!);
+    await readPage(pager, toPageId(first + 35)); // another reader's miss, before the pages are used
+    await readAll(pager, ids.slice(1, -1));
   }
+
+  expect(cached.length).toBeGreaterThan(380);
+  // Only the page that each round waits for may count as used twice.
+  expect(cached.filter((id) => pager.lsnInMemory(id) === 0).length).toBeLessThanOrEqual(40);
   await pager.close();
 });
 
-test("a page that is made where one was read ahead is the new one", async () => {
-  const world = makeWorld({ plan: { inMemory: 1 } });
-  const pager = await writtenPages(world, 1024);
-  for (let id = FIRST; id < 20; id++) await readPage(pager, toPageId(id));
-  const next = toPageId(20);
-  const isAhead = pager.attemptSync(() => pager.lsnInMemory(next) > 0);
+test("pages that are read ahead do not evict each other while a writer dirties them", async () => {
+  const world = makeWorld();
+  const pager = await openCold(world);
+  for (const id of pages(3, 600, 1)) await readPage(pager, id);
+  const reads = recordReads(world);
+  const ids = pages(700, 120, 2);
 
-  await writePage(pager, next, 7777, toPageLsn(2));
-
-  expect(isAhead).toBe(true);
-  expect(await readPage(pager, next)).toBe(7777);
-  await pager.close();
-});
-
-test("a full cache makes room for what is ahead, but not of what was just read", async () => {
-  const world = makeWorld({ plan: { inMemory: 1 } });
-  const pager = await writtenPages(world, 128);
-  const view = new PageView();
-  for (let id = FIRST; id < PAGES; id++) {
-    await pager.attempt(() => pager.fetch(toPageId(id), view));
-    expect(pager.lsnInMemory(toPageId(id))).toBe(1);
+  for (const [at, id] of ids.entries()) {
+    await readAt(pager, ids, at);
+    await changePage(pager, id, 1, toPageLsn(2));
   }
-  expect(pager.stats().evictions).toBeGreaterThan(0);
+
+  expect(reads).toHaveLength(120);
   await pager.close();
 });
 
-test("a walk passes over a few pages of others, and begins anew behind a gap", () => {
-  const ahead = new ReadAhead(10_000);
-  const counts = [100, 101, 103, 107, 112, 140].map((id) => ahead.pagesBehind(toPageId(id)));
-  expect(counts).toEqual([0, 1, 2, 4, 8, 0]);
+test("close starts no queued read", async () => {
+  const world = makeWorld();
+  const pager = await openCold(world, 2);
+  const reads = recordReads(world);
+
+  const reading = readAt(pager, pages(10, 16, 2), 0).catch(() => undefined);
+  await pager.close();
+  await reading;
+
+  expect(reads).toHaveLength(1 + 2);
 });

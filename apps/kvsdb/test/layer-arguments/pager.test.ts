@@ -127,7 +127,7 @@ test("the pager refuses wrong arguments", async () => {
   expect(pager.stats().dirtyFrames).toBe(0);
   expectEveryMethodTried({ pager }, rows, {
     withoutArguments: ["extend", "markTail", "datasync", "stats", "quarantined", "close"],
-    internal: ["tryFetch", "lendFrames", "eraseFreePages"],
+    internal: ["tryFetch", "lendFrames", "eraseFreePages", "readAhead", "attemptReadingAhead"],
   });
 });
 

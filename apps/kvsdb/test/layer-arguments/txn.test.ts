@@ -160,6 +160,7 @@ test("the store refuses wrong arguments", async () => {
       "stats",
       "close",
     ],
+    internal: ["readAhead"],
   });
 });
 

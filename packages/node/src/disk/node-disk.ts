@@ -43,6 +43,7 @@ const SERVER = /^\/\/[^/]+$/;
  * `fdatasync` alike. On Windows `syncDirectory` may answer `DISK_DENIED`, so a `FlushingDisk` goes around this one.
  */
 export class NodeDisk implements Disk {
+  readonly backgroundReadsMax: number = backgroundReadsOf(process.env["UV_THREADPOOL_SIZE"]);
   readonly #root: string;
   readonly #trace: Trace;
   readonly #writeTimes = new WriteTimes();
@@ -313,4 +314,18 @@ export function spaceOf(
   const { bavail, blocks, bsize, frsize = 0 } = stats;
   const blockBytes = frsize > 0 ? frsize : bsize;
   return { freeBytes: bavail * blockBytes, totalBytes: blocks * blockBytes };
+}
+
+/** The size of libuv's thread pool, unless `UV_THREADPOOL_SIZE` sets it, and its upper limit. */
+const POOL_THREADS_DEFAULT = 4;
+const POOL_THREADS_MAX = 1024;
+
+/**
+ * Each read holds a thread of libuv's pool. A quarter of the threads stay free, and at least two:
+ * one for the read that a caller waits for, and one for the log's sync.
+ */
+function backgroundReadsOf(poolSize: string | undefined): number {
+  const given = poolSize === undefined ? POOL_THREADS_DEFAULT : Number.parseInt(poolSize, 10) || 1;
+  const threads = Math.min(given, POOL_THREADS_MAX);
+  return Math.max(1, threads - Math.max(2, Math.ceil(threads / 4)));
 }

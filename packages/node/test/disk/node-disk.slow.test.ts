@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { chmod, mkdir, mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { NodeDisk, spaceOf } from "../../src/disk/node-disk.ts";
 import { tempFolder } from "../temp-folder.ts";
 
@@ -88,6 +88,18 @@ test("space is told for the file system of a path", async () => {
   expect(space.totalBytes).toBeGreaterThan(1 << 20);
   expect(space.freeBytes).toBeLessThanOrEqual(space.totalBytes);
   await expect(disk.space("missing")).rejects.toMatchObject({ code: "DISK_NOT_FOUND" });
+});
+
+test.each([
+  { poolSize: undefined, reads: 2 },
+  { poolSize: "64", reads: 48 },
+  { poolSize: "1", reads: 1 },
+  { poolSize: "many", reads: 1 },
+])("UV_THREADPOOL_SIZE=$poolSize allows $reads reads in the background", ({ poolSize, reads }) => {
+  vi.stubEnv("UV_THREADPOOL_SIZE", poolSize);
+  onTestFinished(() => void vi.unstubAllEnvs());
+
+  expect(new NodeDisk(".", noTrace).backgroundReadsMax).toBe(reads);
 });
 
 test("where nothing is copied on write, overwriting takes no space", async () => {

@@ -238,6 +238,7 @@ class Moment {
       scan: (options) => store.scan(then(options)),
       scanBatches: (options) => store.scanBatches(then(options)),
       readFirst: (range, limit, options) => store.readFirst?.(range, limit, then(options)),
+      readAhead: (keys) => store.readAhead?.(keys),
       estimateRows: (range) => store.estimateRows?.(range) ?? 0,
       ...(store.drawKey && { drawKey: (range, random) => store.drawKey!(range, random) }),
     };

@@ -11,7 +11,7 @@ import { type Modification, type ModifyAnswer } from "@kvs/protocol";
 import { type DraftedWrite, type Evaluator } from "@kvs/txn";
 import { rowKeyOfId } from "../rows/document-id.ts";
 import { idOfEncoded } from "../rows/document-input.ts";
-import { KEYS_AT_ONCE_MAX, type StoreAccess } from "../rows/row-access.ts";
+import { KEYS_AT_ONCE_MAX, type StoreAccess, keysFrom } from "../rows/row-access.ts";
 import type { StoredCollection } from "./collection-resolver.ts";
 import { DocumentInsertion, type HeldPlace } from "./insert-documents.ts";
 import { type ModifyCall, type TransactionBody, concernsOnlyItsOperation } from "./modify-call.ts";
@@ -25,6 +25,9 @@ export class ListByIds {
   readonly #drafted: DraftedWrite;
   /** The answer of the latest evaluation. */
   #answer: ModifyAnswer = {};
+  /** The row keys of a draft, and for each operation the index of its key or of the next one. */
+  readonly #keys: Uint8Array[] = [];
+  readonly #keyIndexes: number[] = [];
 
   /** @param runAll Runs the operations one after the other. */
   constructor(
@@ -62,6 +65,11 @@ export class ListByIds {
     }
   }
 
+  /** Reads ahead for the operations from this index on. */
+  readAhead(index: number): void {
+    this.#rows.readAhead(keysFrom(this.#keys, this.#keyIndexes[index] ?? Infinity));
+  }
+
   /** `undefined` unless all operations are inserts, of valid documents with distinct ids. */
   async #asInsert(): Promise<KeyedWrite | undefined> {
     const request = this.#call.asInsert();
@@ -80,8 +88,9 @@ export class ListByIds {
   }
 
   async #asDraft(): Promise<KeyedWrite | undefined> {
-    const keys: Uint8Array[] = [];
+    const keys = this.#keys;
     for (const given of this.#call.request.operations) {
+      this.#keyIndexes.push(keys.length);
       await this.#rows.budget.wait();
       try {
         const id = await this.#idOf(given);

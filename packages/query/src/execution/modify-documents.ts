@@ -309,11 +309,13 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
     try {
       const collection = await this.#resolveForList();
       const modifier = modifierOf(call, collection);
-      const runAll = (within: DocumentRows): Promise<ModifyAnswer> =>
-        this.#runAll(within, modifier);
-      if (collection.type === "absent") return await runAll(call.documents);
-      if (modifier instanceof ModifyRows)
-        return await new ListByIds(call, rows, collection, runAll).run(place);
+      if (collection.type === "absent") return await this.#runAll(call.documents, modifier);
+      if (modifier instanceof ModifyRows) {
+        const list: ListByIds = new ListByIds(call, rows, collection, (within) =>
+          this.#runAll(within, modifier, list),
+        );
+        return await list.run(place);
+      }
       return await this.#tryAsInsert(hold, { collection, place });
     } finally {
       place.release?.();
@@ -339,7 +341,11 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
     return resolveForWrite(this.#call.documents.resolver, collection, creates, this.#call.context);
   }
 
-  async #runAll(within: DocumentRows, modifier: Modifier | undefined): Promise<ModifyAnswer> {
+  async #runAll(
+    within: DocumentRows,
+    modifier: Modifier | undefined,
+    list?: ListByIds,
+  ): Promise<ModifyAnswer> {
     const { operations, onError } = this.#call.request;
     const total = new Total();
     for (const [index, given] of operations.entries()) {
@@ -347,6 +353,7 @@ export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
       const pause = within.rows.budget.wait();
       if (pause !== undefined) await pause;
       throwIfCanceled(this.#call.context.kill);
+      list?.readAhead(index);
       try {
         total.add(await this.#runListed(within, modifier, given), index);
       } catch (error) {

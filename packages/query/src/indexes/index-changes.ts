@@ -361,13 +361,15 @@ export class IndexChanges implements SecondaryWrites {
     const freed = new Map<string, Uint8Array>();
     const taken = new Map<string, Claim>();
     const ofTwins = new Map<string, Mutation>();
-    for (const [at, claim] of [...this.#released, ...this.#claimed].entries()) {
+    const claims = [...this.#released, ...this.#claimed];
+    for (const [at, claim] of claims.entries()) {
       if (at % SLICE_ENTRIES === SLICE_ENTRIES - 1) await this.#rows.budget.wait();
       const { key, value } = claim.entry;
       const name = nameOfKey(key);
       const reading = freed.has(name)
         ? undefined
         : (taken.get(name)?.entry ?? this.#rows.readForWrite(key));
+      if (reading instanceof Promise) this.#rows.readAhead(claimedKeys(claims, at + 1));
       const held = reading instanceof Promise ? await reading : reading;
       const other = held && otherHolder(claim, held.value);
       if (at >= this.#released.length) {
@@ -420,6 +422,10 @@ export class IndexChanges implements SecondaryWrites {
     const [entry] = this.#entries.entries(index, members, keyOfRow(change.key), flags);
     return entry!.values;
   }
+}
+
+function* claimedKeys(claims: readonly Claim[], from: number): Iterable<Uint8Array> {
+  for (let at = from; at < claims.length; at++) yield claims[at]!.entry.key;
 }
 
 function isAtMostOne(entries: Iterable<KeyedEntry>): entries is readonly KeyedEntry[] {

@@ -223,10 +223,31 @@ export class PlanReader extends ManyFields {
       if (entry.plan !== undefined) this.#use(entry.plan);
       this.#at++;
       const found = this.#documentOf(entry);
-      if (!(found instanceof Promise)) this.#add(step, found);
-      else return found.then((late) => this.#add(step, late)).then(() => this.#gather(step));
+      if (found instanceof Promise) {
+        this.#deps.view.rows.readAhead(this.#upcomingRows());
+        return found.then((late) => this.#add(step, late)).then(() => this.#gather(step));
+      }
+      this.#add(step, found);
     }
     return step;
+  }
+
+  /**
+   * The row keys of the documents behind the remaining entries. A query with a limit gets no more
+   * of them than it wants or has examined.
+   */
+  *#upcomingRows(): Iterable<Uint8Array> {
+    const { view, query, examined } = this.#deps;
+    let left = Math.max(query.wanted, examined.documentsExamined);
+    for (let at = this.#at; at < this.#entries.length && left > 0; at++) {
+      const entry = this.#entries[at]!;
+      const plan = entry.plan ?? this.#plan;
+      if (isIdIndex(plan.index) || plan.isCovered) continue;
+      if (plan.testsKeys && !isWithin(entry.key, plan)) continue;
+      if (this.#intersection?.passes(idKeyOfEntry(entry)) === false) continue;
+      left--;
+      yield rowKeyOfEntry(view.space, entry);
+    }
   }
 
   /** Batches grow with the entries that are passed over, and may then hold far more matches than the query wants. */

@@ -161,12 +161,20 @@ class RangeReader implements RowReader {
     for (let bytes = 0; this.#next < end && bytes < STEP_BYTES;) {
       const key = rangeAt(this.#plan, this.#next++).gte;
       const row = this.#rows.read(key);
-      if (row instanceof Promise)
+      if (row instanceof Promise) {
+        this.#rows.readAhead(this.#upcomingStarts());
         return row.then((late) => (late ? [...found, { key, ...late }] : found));
+      }
       if (row !== undefined) found.push({ key, value: row.value, version: row.version });
       bytes += row?.value.length ?? 0;
     }
     return found;
+  }
+
+  /** The first keys of the next ranges, as many as the next step may read. */
+  *#upcomingStarts(): Iterable<Uint8Array> {
+    const end = Math.min(this.#end, this.#next + this.#stepRows);
+    for (let number = this.#next; number < end; number++) yield rangeAt(this.#plan, number).gte;
   }
 
   /** Ranges that are short, and the beginning of the first that is not. */
@@ -214,6 +222,7 @@ class RangeReader implements RowReader {
       if (step.done === true) {
         this.#rest = undefined;
         this.#scan = undefined;
+        this.#rows.readAhead(this.#upcomingStarts());
         break;
       }
       found = found.concat(entriesOf(step.value));

@@ -1,5 +1,5 @@
 import { compareBytes } from "@kvs/codec";
-import type { RowAccess } from "./row-access.ts";
+import { type RowAccess, keysFrom } from "./row-access.ts";
 import { rowRange, spaceAt } from "./rows.ts";
 
 /** Fewer keys are read one by one. */
@@ -74,7 +74,10 @@ class Search {
       }
     }
     const reading = this.#rows.readForWrite(this.#keys[from]!);
-    if (reading instanceof Promise) return reading.then((row) => this.#decide(row !== undefined));
+    if (reading instanceof Promise) {
+      this.#rows.readAhead(keysFrom(this.#keys, from + 1));
+      return reading.then((row) => this.#decide(row !== undefined));
+    }
     this.#decide(reading !== undefined);
     return undefined;
   }

@@ -76,6 +76,8 @@ interface CommonAccess {
   ): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /** The same, for `evaluate` of `write`: as the write before has left it. */
   readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /** As `Store.readAhead`. It is not a read of a transaction. */
+  readAhead(upcoming: Iterable<Uint8Array>): void;
   /**
    * Evaluates one write and makes it take effect: by itself, or with its transaction.
    *
@@ -189,6 +191,8 @@ export interface RowView {
     row: Uint8Array,
     query?: FilteredRead | RowTest,
   ): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /** As `RowAccess.readAhead`. */
+  readAhead(upcoming: Iterable<Uint8Array>): void;
   /** As `RowAccess.walk`. */
   walk(range: ViewRange): AsyncGenerator<readonly Entry[], void, undefined>;
   /** As `Store.scanBatches`: the caller lets others have their turns. */
@@ -226,6 +230,11 @@ export function sharedView(view: RowView): RowView {
   // `readFirst` of a transaction would show what it writes later.
   const readFirst = view.timestamp === undefined ? () => undefined : view.readFirst.bind(view);
   return { ...view, readFirst, close: () => undefined };
+}
+
+/** The keys from index `from` on, for `readAhead`. It copies nothing, unlike `slice`. */
+export function* keysFrom(keys: readonly Uint8Array[], from: number): Iterable<Uint8Array> {
+  for (let at = from; at < keys.length; at++) yield keys[at]!;
 }
 
 type ViewRange = ScanRange & Pick<TransactionScan, "query">;

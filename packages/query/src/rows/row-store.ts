@@ -58,6 +58,7 @@ export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot"
     Pick<
       Store,
       | "readFirst"
+      | "readAhead"
       | "estimateRows"
       | "rowCount"
       | "drawKey"
@@ -213,6 +214,10 @@ export class RowStore extends ManyFields implements StoreAccess {
     return this.transactions.readNewest(row);
   }
 
+  readAhead(upcoming: Iterable<Uint8Array>): void {
+    this.#rows.readAhead?.(upcoming);
+  }
+
   firstForWrite(range: KeyInterval): readonly Entry[] | undefined {
     return this.transactions.firstNewest(range);
   }
@@ -246,6 +251,7 @@ export class RowStore extends ManyFields implements StoreAccess {
       shortcuts: this.shortcuts,
       thresholds: this.thresholds,
       read: (row) => this.#rows.read(row, options),
+      readAhead: (upcoming) => this.readAhead(upcoming),
       walk: (range) => this.walk({ ...range, snapshot }),
       scan: (range) => this.scan({ ...range, snapshot }),
       readFirst: (range, limit) => this.#rows.readFirst?.(range, limit, options),

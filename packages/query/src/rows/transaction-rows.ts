@@ -112,6 +112,10 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     return this.read(row);
   }
 
+  readAhead(upcoming: Iterable<Uint8Array>): void {
+    this.#rows.readAhead(upcoming);
+  }
+
   /**
    * Absent is what it read, too: one that may write makes the space, so that its reads are noted in
    * it; one that only reads fixes the moment that it sees.
@@ -284,6 +288,7 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
       begin: () => this.begin(),
       end: (call) => this.end(call),
       read: (row, test) => admitted.then(() => this.read(row, test)),
+      readAhead: (upcoming) => this.readAhead(upcoming),
       readForWrite: (row) => this.read(row),
       write: (keys, evaluate) => admitted.then(() => this.write(keys, evaluate)),
       walk: (options) => this.#walkAfter(admitted, options),
@@ -331,6 +336,7 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     };
     return {
       read: (row, query) => this.#transaction.read(row, MAIN_TREE, snapshot, mark, query),
+      readAhead: (upcoming) => this.readAhead(upcoming),
       walk: (range) => this.walk({ ...range, ...moment }),
       scan: (range) => this.#transaction.scanBatches({ ...range, ...moment }),
       shortcuts: this.shortcuts,

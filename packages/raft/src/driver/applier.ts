@@ -46,7 +46,9 @@ export class Applier {
   apply(batches: readonly EntryBatch[], applied: Applied, pause?: Promise<void>): Promise<void> {
     return this.#turn.run(async () => {
       if (pause !== undefined) await pause;
+      this.#machine.expectEntries?.(batches);
       for (const batch of batches) await this.#applyBatch(batch, applied);
+      this.#machine.expectEntries?.([]);
     });
   }
 

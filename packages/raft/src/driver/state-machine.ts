@@ -31,6 +31,11 @@ export interface StateMachine<Returned extends Results = void> {
    */
   apply(batch: EntryBatch, point: LogPoint): Returned | Promise<Returned>;
   /**
+   * Internal to KVS. Names the committed entries that the next calls of `apply` will bring, so that
+   * the machine can read their data ahead. It is called with an empty list once they are applied.
+   */
+  expectEntries?(batches: readonly EntryBatch[]): void;
+  /**
    * Returns a snapshot of the state as it is at this call, for lagging replicas and for truncating
    * the log. Its chunks are read later while `apply` continues, and reading may stop halfway.
    *

@@ -146,6 +146,7 @@ export class StreamReaderStore {
       await this.state.raiseFormat().catch(ignoreFailure); // these commits do not need it
     }
     const budget = TurnBudget.of(environment.clock);
+    store.replicated.expect(commits);
     for (let at = 0; at < commits.length;) {
       if (budget.isSpent()) await budget.wait();
       throwIfCanceled(options.signal);
@@ -156,6 +157,7 @@ export class StreamReaderStore {
         this.tail.add(commits[at]!);
       }
     }
+    store.replicated.expect([]);
   }
 
   /**

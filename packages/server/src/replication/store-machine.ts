@@ -162,6 +162,11 @@ export class StoreMachine
     return results;
   }
 
+  /** Lets a command that waits for the disk read the leaves of the commands behind it. */
+  expectEntries(batches: readonly EntryBatch[]): void {
+    this.#state.store.replicated.expect({ [Symbol.iterator]: () => this.#unapplied(batches) });
+  }
+
   /** The snapshot may include commands that are applied while it is read. The receiver skips them by their timestamps. */
   snapshot(): SnapshotStream {
     return joinSnapshot({ sessions: this.sessions.encode(), store: this.#state.snapshot() });
@@ -238,6 +243,16 @@ export class StoreMachine
   /** Saves the session table. Call it only while no `apply` and no other save can run. */
   saveSessions(): Promise<void> {
     return this.#file.save(this.sessions.encode());
+  }
+
+  *#unapplied(batches: readonly EntryBatch[]): Generator<Command, void, undefined> {
+    const nextIndex = (this.#applied?.index ?? 0) + 1;
+    for (const entries of batches) {
+      const { kind, firstIndex, data, offsets } = entries;
+      if (kind !== "command") continue;
+      for (let at = Math.max(0, nextIndex - firstIndex); at < countOf(entries); at++)
+        yield decodeCommand(data, offsets[at], offsets[at + 1]);
+    }
   }
 
   /** Applies the command at `at`, and perhaps more. Returns the index of the next one to apply. */

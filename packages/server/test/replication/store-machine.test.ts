@@ -1,6 +1,6 @@
 import { ByteWriter, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, sleep } from "@kvs/env";
-import { type LogPoint } from "@kvs/raft";
+import { type EntryBatch, type LogPoint } from "@kvs/raft";
 import { type DiskCall, type DiskVerdict, Simulation } from "@kvs/sim";
 import { encodeBatch, replaceFile } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
@@ -11,6 +11,26 @@ import { SessionFile } from "../../src/replication/sessions/session-table.ts";
 import { StoreMachine } from "../../src/replication/store-machine.ts";
 
 const FULL: DiskVerdict = { type: "error", code: "DISK_FULL" };
+
+test("a command that waits for the disk reads the leaves of the commands behind it", () =>
+  onHost(async (environment, disk) => {
+    const first = await open(environment, "data");
+    for (let index = 1; index <= 300; index++) await put(first.machine, index, 900);
+    await first.state.store.close();
+    const { machine } = await open(environment, "data");
+    const batches = Array.from({ length: 40 }, (_, at) => entryAt(301 + at, keyAt(7 * at), 1));
+    const startsMs: number[] = [];
+    disk.verdict = ({ operation }) => {
+      if (operation === "readAt") startsMs.push(environment.clock.monotonicMs());
+      return undefined;
+    };
+
+    machine.expectEntries(batches);
+    for (const batch of batches) await machine.apply(batch, pointAt(batch.firstIndex));
+
+    const together = startsMs.map((ms) => startsMs.filter((other) => other === ms).length);
+    expect(Math.max(...together)).toBeGreaterThan(10);
+  }));
 
 test("the log may be truncated only as far as the store is durable", () =>
   onHost(async (environment) => {
@@ -127,14 +147,15 @@ async function open(
 
 /** Applies the entry at `index`: a command that puts `keyAt(index)`. */
 async function put(machine: StoreMachine, index: number, valueBytes = 1): Promise<void> {
+  await machine.apply(entryAt(index, keyAt(index), valueBytes), pointAt(index));
+}
+
+function entryAt(index: number, key: Uint8Array, valueBytes: number): EntryBatch {
   const writer = new ByteWriter();
-  encodeBatch(writer, [{ type: "put", key: keyAt(index), value: new Uint8Array(valueBytes) }]);
+  encodeBatch(writer, [{ type: "put", key, value: new Uint8Array(valueBytes) }]);
   const data = new CommandEncoder().encode({ term: 1, timestamp: index * 1000 }, writer.toBytes());
   const offsets = Uint32Array.of(0, data.length);
-  await machine.apply(
-    { kind: "command", term: 1, firstIndex: index, data, offsets },
-    pointAt(index),
-  );
+  return { kind: "command", term: 1, firstIndex: index, data, offsets };
 }
 
 function keyAt(index: number): Uint8Array {

@@ -120,6 +120,11 @@ export class BatchApplication extends ManyFields {
     return this.#hasCommitted;
   }
 
+  /** The position in the current batch. The caller must not move it. */
+  get position(): BatchReader {
+    return this.#batch;
+  }
+
   /** Aborts the current batch. If it has log records, returns it for an undo in the same turn. */
   abandon(error: unknown): ActiveBatch | undefined {
     const { guard, mini } = this.#deps;

@@ -1,6 +1,5 @@
-import { Descent, Probe } from "@kvs/btree";
 import { type Clock, TurnBudget, assert, isKvsError, sleep, yieldTurn } from "@kvs/env/internal";
-import { PageMiss, type Pager } from "@kvs/pager/internal";
+import { type PageId, PageMiss, type Pager } from "@kvs/pager/internal";
 import { BUFFERED_BYTES_MAX, type Wal } from "@kvs/wal/internal";
 import { type ApplicationState, type BatchApplication } from "./batch-application.ts";
 import {
@@ -9,9 +8,9 @@ import {
   CATALOG_TREE,
   MUTATION_DELETE,
 } from "../base/batch-format.ts";
+import { type BatchForecast } from "./batch-forecast.ts";
 import { type BatchRun, type StampedBatch, endOfRun } from "./batch-run.ts";
 import { type SpaceReservation, type Demand } from "../log/space-reservation.ts";
-import { type Forest } from "../trees/forest.ts";
 import { type LiveUndo } from "../recovery/undo.ts";
 import { type LogSync } from "../log/log-sync.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
@@ -20,6 +19,9 @@ import { CountingClock, type Timestamp, type TimestampSource } from "../base/tim
 import { txnError, withoutEffect } from "../base/txn-error.ts";
 
 type ApplyListener = { onApplied(): void };
+
+/** A batch or other work that waits for the queue. */
+type Waiter = { readonly batch: Uint8Array | undefined; readonly resume: () => void };
 
 /** The memory limit for batches that wait in the queue: two of the maximum size. */
 export const WAITING_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
@@ -38,7 +40,7 @@ export interface BatchQueueDependencies {
   readonly space: SpaceReservation;
   readonly logSync: LogSync;
   readonly liveUndo: LiveUndo;
-  readonly prefetch: LeafPrefetch;
+  readonly forecast: BatchForecast;
   /** Returns how long to delay a batch so that a checkpoint can catch up. Usually 0. */
   readonly delayMs: () => number;
 }
@@ -52,8 +54,10 @@ export interface BatchQueueDependencies {
  * half-applied batch holds the queue through `exclusive`.
  */
 export class BatchQueue {
+  /** See `ReplicatedWrites.expect`. */
+  expected: Iterable<StampedBatch> = [];
   readonly #deps: BatchQueueDependencies;
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting: Waiter[] = [];
   readonly #reader = new BatchReader();
   readonly #budget: TurnBudget;
   /** Whether the queue is held. `#waiting` is empty unless it is. */
@@ -186,15 +190,13 @@ export class BatchQueue {
     given?: Timestamp,
     listener?: ApplyListener,
   ): Promise<Timestamp> {
-    const { application, clock, delayMs, prefetch } = this.#deps;
+    const { application, clock, delayMs } = this.#deps;
     const demand = demandOf(batch, this.#reader);
     if (this.#isBusy) {
       const held = batch.length + WAITING_BATCH_BYTES;
       if (this.#waitingBytes + held > WAITING_BYTES_MAX) throw overloadedError();
       this.#waitingBytes += held;
-      prefetch.note(batch);
-      await this.#untilReleased();
-      prefetch.forget(batch);
+      await this.#untilReleased(batch);
       this.#waitingBytes -= held;
       if (!this.#mustWait(batch.length, demand.rows))
         return this.#submitNow(batch, given, listener, true);
@@ -252,7 +254,7 @@ export class BatchQueue {
     const { application, clock, space, logSync } = this.#deps;
     for (;;) {
       // The last slice and `#publish` share a turn, so no failure or sync comes between them.
-      const applied = await this.#attempt(() => {
+      const applied = await this.#attempt(timestamp, () => {
         if (application.run() === "slice-over") return undefined;
         return { isPublished: this.#publish(timestamp, listener) };
       });
@@ -264,14 +266,23 @@ export class BatchQueue {
   }
 
   /** Retries once on a full disk. The retry uses short free extents instead of a long one. */
-  async #attempt<T>(body: () => T): Promise<T> {
-    const { pager } = this.#deps;
+  async #attempt<T>(timestamp: Timestamp, body: () => T): Promise<T> {
+    const { pager, application, forecast } = this.#deps;
+    const listPages = (pagesMax: number): readonly PageId[] =>
+      forecast.list(pagesMax, application.position, this.#batchesAfter(timestamp));
     try {
-      return await pager.attempt(body);
+      return await pager.attemptReadingAhead(body, listPages);
     } catch (error) {
       if (!isKvsError(error, "DISK_FULL")) throw error;
       return pager.attempt(body);
     }
+  }
+
+  /** The batches that will be applied after the current one, which has this timestamp. */
+  *#batchesAfter(current: Timestamp): Iterable<Uint8Array> {
+    for (const { batch } of this.#waiting) if (batch !== undefined) yield batch;
+    for (const { batch, timestamp } of this.expected)
+      if (timestamp > current && batch.length > 0) yield batch;
   }
 
   #publish(timestamp: Timestamp, listener: ApplyListener | undefined): Published {
@@ -303,9 +314,9 @@ export class BatchQueue {
     this.#isBusy = true;
   }
 
-  #untilReleased(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#waiting.push(resolve);
+  #untilReleased(batch?: Uint8Array): Promise<void> {
+    return new Promise((resume) => {
+      this.#waiting.push({ batch, resume });
     });
   }
 
@@ -313,7 +324,7 @@ export class BatchQueue {
     assert(this.#isBusy, "only a turn that was taken ends");
     const next = this.#waiting.shift();
     if (next === undefined) this.#isBusy = false;
-    else next(); // the queue stays busy, so a new batch cannot overtake
+    else next.resume(); // the queue stays busy, so a new batch cannot overtake
   }
 }
 
@@ -333,96 +344,3 @@ function demandOf(batch: Uint8Array, reader: BatchReader): Demand {
   reader.release();
   return { batchBytes: batch.length, rows, isUrgent };
 }
-
-/** The most leaves that are read at once: a few for each I/O thread. */
-const PREFETCHES_MAX = 32;
-/** The most rows of one batch whose leaves are prefetched. */
-const ROWS_MAX = 64;
-/** In a smaller cache, the prefetched leaves would evict each other. */
-const FRAMES_MIN = 1024;
-/** The most waiting batches per cache frame. The leaves of more would be evicted before use. */
-const WAITING_SHARE = 1 / 8;
-
-export interface LeafPrefetchDependencies {
-  readonly pager: Pager;
-  readonly forest: Forest;
-}
-
-/**
- * Reads the leaves of waiting batches into the cache, many at once. Batches are applied one at a
- * time, so each would otherwise wait for its own reads. This changes no result.
- */
-export class LeafPrefetch {
-  readonly #deps: LeafPrefetchDependencies;
-  readonly #reader = new BatchReader();
-  readonly #probe = new Probe();
-  /** Descents for reuse, because each takes kilobytes. At most `PREFETCHES_MAX`. */
-  readonly #spareDescents: Descent[] = [];
-  /** The batches whose prefetch has not begun, in queue order. */
-  readonly #waiting: Uint8Array[] = [];
-  #running = 0;
-
-  constructor(deps: LeafPrefetchDependencies) {
-    this.#deps = deps;
-  }
-
-  /** Prefetches for a batch, now or later. The batch must stay unchanged until `forget`. */
-  note(batch: Uint8Array): void {
-    const { frameCount } = this.#deps.pager;
-    if (frameCount < FRAMES_MIN || this.#waiting.length >= frameCount * WAITING_SHARE) return;
-    this.#waiting.push(batch);
-    this.#fetchWaiting();
-  }
-
-  /** Call it when the batch reaches the front of the queue. */
-  forget(batch: Uint8Array): void {
-    if (this.#waiting[0] === batch) this.#waiting.shift();
-  }
-
-  #fetchWaiting(): void {
-    while (this.#running < PREFETCHES_MAX && this.#waiting.length > 0) {
-      this.#fetchRows(this.#waiting.shift()!);
-    }
-  }
-
-  #fetchRows(batch: Uint8Array): void {
-    const reader = this.#reader.reset(batch);
-    for (let row = 0; row < ROWS_MAX && this.#running < PREFETCHES_MAX && reader.next(); row++) {
-      this.#probe.setRange(batch, reader.keyFrom, reader.keyTo, NEWEST);
-      this.#fetch(reader.tree);
-    }
-    reader.release();
-  }
-
-  #fetch(tree: number): void {
-    const { pager, forest } = this.#deps;
-    if (!forest.has(tree)) return;
-    const { state } = forest.tree(tree);
-    const spare = this.#spareDescents.pop();
-    const descent = spare?.tree === state ? spare : new Descent(state, pager);
-    descent.restart();
-    descent.probe.copyFrom(this.#probe);
-    const loading = this.#load(descent);
-    if (loading === undefined) return void this.#spareDescents.push(descent);
-    this.#running++;
-    const end = (): void => {
-      this.#running--;
-      this.#spareDescents.push(descent);
-      this.#fetchWaiting();
-    };
-    loading.then(end, end); // the batch will meet a read error itself
-  }
-
-  /** Usually only the leaf is missing. `preload` then avoids a miss, which is as slow as a read. */
-  #load(descent: Descent): Promise<unknown> | undefined {
-    const { pager } = this.#deps;
-    try {
-      return pager.preload(descent.findLeaf());
-    } catch {
-      return pager.attempt(() => descent.reach(0)); // meets the same miss, or the same error
-    }
-  }
-}
-
-/** A probe with this timestamp finds the leaf that gets a key's next version. */
-const NEWEST: Timestamp = Number.MAX_SAFE_INTEGER;

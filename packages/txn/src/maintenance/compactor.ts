@@ -8,11 +8,19 @@ import {
   ReplacedRows,
   TailMove,
   TreeFill,
+  UpcomingPages,
   ValueMove,
+  type ValuePages,
 } from "@kvs/btree/internal";
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { type Environment, Mutex, scheduleUpkeep, yieldTurn } from "@kvs/env/internal";
-import { NO_PAGE, PAGE_BYTES, type PageId, type Pager } from "@kvs/pager/internal";
+import {
+  NO_PAGE,
+  PAGE_BYTES,
+  type PageForecast,
+  type PageId,
+  type Pager,
+} from "@kvs/pager/internal";
 import { type Wal } from "@kvs/wal";
 import { type MiniTransaction, attemptMini, repeatUntilDone } from "../log/mini-transaction.ts";
 import { type BatchQueue } from "../apply/batch-queue.ts";
@@ -244,7 +252,7 @@ export class Compactor {
   async #fill(tree: TreeHandle): Promise<void> {
     const fill = new TreeFill(tree.state, this.#deps.pager, this.#deps.mini);
     fill.begin(new Probe().set(NO_KEY, 0, NEWEST_VERSION));
-    await this.#inTurns(async () => {
+    await this.#inTurns(this.#forecastFrom(tree, fill.place), async () => {
       let isLast = false;
       await this.#repeat(() => {
         isLast = fill.step();
@@ -258,7 +266,7 @@ export class Compactor {
   async #moveValues(tree: TreeHandle): Promise<number> {
     const { pager, mini } = this.#deps;
     const move = new ValueMove(tree.state, pager, mini);
-    await this.#inTurns(async () => {
+    await this.#inTurns(this.#forecastFrom(tree, move.place), async () => {
       const end = Math.ceil(this.usedPages * (1 + VALUE_SLACK_SHARE));
       return end >= pager.pageCount || attemptMini(this.#deps, () => move.step(end));
     });
@@ -268,7 +276,8 @@ export class Compactor {
   /** Walks over the long values of a tree. `step` returns whether the tree is done. */
   #moveTails(tree: TreeHandle, step: (move: TailMove) => boolean): Promise<void> {
     const move = new TailMove(tree.state, this.#deps.pager, this.#deps.mini);
-    return this.#inTurns(() => attemptMini(this.#deps, () => step(move)));
+    const forecast = this.#forecastFrom(tree, move.place, "tails");
+    return this.#inTurns(forecast, () => attemptMini(this.#deps, () => step(move)));
   }
 
   /** Moves pages that lie behind as many places as pages are in use. The upper levels go first. */
@@ -296,7 +305,7 @@ export class Compactor {
     const descent = new Descent(tree.state, pager);
     const probe = new Probe().set(NO_KEY, 0, NEWEST_VERSION);
     let previous: Visit = "done";
-    await this.#inTurns(async () => {
+    await this.#inTurns(level === 0 ? this.#forecastFrom(tree, probe) : undefined, async () => {
       if (level > 0 && (await rootLevelOf(tree.state, pager)) <= level) return true; // it has become lower
       descent.probe.copyFrom(probe);
       descent.restart();
@@ -324,15 +333,27 @@ export class Compactor {
     return hasMoved;
   }
 
+  /** Lists the leaves from `place` on, wherever a walk has moved that probe by then. */
+  #forecastFrom(tree: TreeHandle, place: Probe, values: ValuePages = "none"): PageForecast {
+    return (pagesMax) => {
+      const upcoming = new UpcomingPages(this.#deps.pager, pagesMax);
+      upcoming.addRange(tree.state, { low: place, high: undefined, values });
+      return upcoming.pages;
+    };
+  }
+
   /** Repeats `step` until it returns true, a few at a time among the batches. */
-  async #inTurns(step: () => Promise<boolean>): Promise<void> {
-    const { queue, wal } = this.#deps;
+  async #inTurns(forecast: PageForecast | undefined, step: () => Promise<boolean>): Promise<void> {
+    const { queue, wal, pager } = this.#deps;
     for (let isDone = false; !isDone && !this.#mustEnd;) {
       await makeLogForTurn(this.#deps);
       isDone = await queue.exclusive(async () => {
         await wal.room();
         await ensureUrgentLog(wal, LOG_BYTES_PER_TURN);
-        for (let leaves = 0; leaves < LEAVES_PER_TURN; leaves++) if (await step()) return true;
+        for (let leaves = 0; leaves < LEAVES_PER_TURN; leaves++) {
+          if (await step()) return true;
+          if (forecast !== undefined) pager.readAhead(forecast);
+        }
         return false;
       });
       await this.#pause();

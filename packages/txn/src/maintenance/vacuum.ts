@@ -5,9 +5,15 @@ import {
   isKvsError,
   scheduleUpkeep,
 } from "@kvs/env/internal";
-import { Descent, NEWEST_VERSION, Probe, type TreeWriter } from "@kvs/btree/internal";
+import {
+  Descent,
+  NEWEST_VERSION,
+  Probe,
+  type TreeWriter,
+  UpcomingPages,
+} from "@kvs/btree/internal";
 import { compareBytes } from "@kvs/codec";
-import { type Pager } from "@kvs/pager";
+import { type PageId, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { type MiniRunner, type MiniTransaction, attemptMini } from "../log/mini-transaction.ts";
 import { BatchReader, MUTATION_DELETE } from "../base/batch-format.ts";
@@ -188,7 +194,7 @@ export class Vacuum {
   }
 
   async #visitPlaces(): Promise<void> {
-    const { forest, wal, horizon } = this.#deps;
+    const { forest, pager, wal, horizon } = this.#deps;
     for (let leaves = 0; leaves < LEAVES_PER_TURN && !this.#isStopped; leaves++) {
       const limit = horizon();
       if (!this.#hasWork(limit)) return;
@@ -197,7 +203,20 @@ export class Vacuum {
       const { writer } = forest.tree(place.tree);
       writer.begin(this.#probe.set(place.key, place.key.length, place.timestamp));
       await vacuumLeaf(this.#deps, writer, () => limit);
+      pager.readAhead((pagesMax) => this.#forecastPlaces(pagesMax, limit));
     }
+  }
+
+  /** Lists the pages of the next places that are due. A deleted value's tail has to be removed. */
+  #forecastPlaces(pagesMax: number, limit: Timestamp): readonly PageId[] {
+    const { forest, pager } = this.#deps;
+    const upcoming = new UpcomingPages(pager, pagesMax);
+    for (const place of this.#places.slice(this.#head, this.#head + pagesMax)) {
+      if (place.timestamp > limit) break;
+      const probe = this.#probe.set(place.key, place.key.length, place.timestamp);
+      upcoming.addKey(forest.tree(place.tree).state, probe, place.isDelete ? "tails" : "none");
+    }
+    return upcoming.pages;
   }
 
   async #sweep(): Promise<void> {
@@ -224,8 +243,14 @@ export class Vacuum {
     const { forest, pager, horizon } = this.#deps;
     // The fence is taken first: a leaf that becomes empty takes over the rows of the next, which are still to do.
     descent.restart();
-    await pager.attempt(() => descent.reachWithFences(0));
     const { probe, high } = descent;
+    const forecast = (pagesMax: number): readonly PageId[] => {
+      const upcoming = new UpcomingPages(pager, pagesMax);
+      const end = this.#probe.set(last, last.length, 0);
+      upcoming.addRange(descent.tree, { low: probe, high: end, values: "none" });
+      return upcoming.pages;
+    };
+    await pager.attemptReadingAhead(() => descent.reachWithFences(0), forecast);
     const { writer } = forest.tree(tree);
     writer.begin(probe);
     await vacuumLeaf(this.#deps, writer, horizon);

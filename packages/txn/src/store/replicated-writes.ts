@@ -45,6 +45,17 @@ export class ReplicatedWrites {
   }
 
   /**
+   * Names the batches that the caller is about to apply, in order, so that a batch that waits for
+   * the disk reads the leaves of the later ones too. It changes no result.
+   *
+   * @param batches Is iterated only after such a wait, perhaps several times. The batches must stay
+   *   unchanged until the next call, so end with an empty list.
+   */
+  expect(batches: Iterable<StampedBatch>): void {
+    this.#deps.queue.expected = batches;
+  }
+
+  /**
    * Applies a batch. Readers see it when the call returns, or when its promise resolves if it has
    * to wait for a page, for disk space or for other work. The batch is on disk once `durableTs`
    * reaches its timestamp. Do not call this again until the previous call has finished.

@@ -3,7 +3,8 @@ import { type ValuePacking } from "@kvs/btree";
 import { PAGE_BYTES } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { BatchApplication } from "../apply/batch-application.ts";
-import { BatchQueue, LeafPrefetch } from "../apply/batch-queue.ts";
+import { BatchForecast } from "../apply/batch-forecast.ts";
+import { BatchQueue } from "../apply/batch-queue.ts";
 import { BatchRun } from "../apply/batch-run.ts";
 import { padLongSegment } from "../log/log-padding.ts";
 import { SpaceReclaimer, isLogTooLong } from "../maintenance/space-reclaimer.ts";
@@ -212,7 +213,7 @@ function assembleWriting(
     space,
     logSync,
     liveUndo,
-    prefetch: new LeafPrefetch({ pager, forest }),
+    forecast: new BatchForecast(pager, forest),
     delayMs: () => schedule.delayMs,
   });
   if (!options.readOnly) vacuum.start(queue);

@@ -431,6 +431,15 @@ export class Store implements AsyncDisposable {
   }
 
   /**
+   * Internal to KVS. Starts reading the pages of the main tree's rows that the caller will read
+   * next. Call it when a read has just returned a promise. It changes no result, and takes from
+   * `keys` only what it needs, which is nothing unless that read waits for the disk.
+   */
+  readAhead(keys: Iterable<Uint8Array>): void {
+    this.#reads.readAhead(keys);
+  }
+
+  /**
    * Estimates the current number of rows in a range, including every version and tombstone. The
    * count is exact up to 64 rows, and usually within 20% above that.
    *

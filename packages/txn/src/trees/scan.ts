@@ -10,6 +10,8 @@ import {
   Probe,
   TREE_KEY_BYTES_MAX,
   type TreeState,
+  UpcomingPages,
+  type UpcomingRange,
   ValueFilter,
   type ValuePacking,
   cellValueAt,
@@ -25,7 +27,7 @@ import {
 } from "@kvs/btree/internal";
 import { compareBytes, copyBytes } from "@kvs/codec/internal";
 import { ManyFields, type TurnBudget } from "@kvs/env";
-import { PageMiss, type PageView, type Pager, pageIdOf } from "@kvs/pager/internal";
+import { type PageId, PageMiss, type PageView, type Pager, pageIdOf } from "@kvs/pager/internal";
 import { BATCH_ENTRIES_MAX, type EntryBatch, type EntryGatherer } from "./entry-batch.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 import { type ReaderMemory } from "./value-memory.ts";
@@ -118,6 +120,12 @@ export interface KeySpan {
   readonly last: Uint8Array;
 }
 
+/** The long value that is being read, and the index of its entry. */
+interface LongRead {
+  readonly index: number;
+  readonly value: MovableValue;
+}
+
 /** Rows that one step looks at at most: old versions and tombstones give no entry. */
 const STEP_ROWS = 4096;
 /** A step with a test ends after so many bytes of values, too. */
@@ -133,6 +141,8 @@ const WASTEFUL_ROWS_MIN = 256;
 const ROWS_PER_ENTRY_MAX = 4;
 /** After so many versions of one key, a scan descends to the next row that it needs. History may keep millions. */
 const VERSIONS_PASSED_MAX = 64;
+/** The pages of a scan's first forecast. */
+const FIRST_FORECAST_PAGES = 4;
 
 /**
  * Walks over the keys of a range as of one timestamp, in steps. Of each key's versions it takes the
@@ -184,6 +194,9 @@ export class Scan extends ManyFields {
   /** Reverse: the tree's `changeVersion` when the candidate was held; `undefined` if it is final. */
   #candidateSeen: number | undefined = undefined;
   readonly #edge: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
+  /** The pages of the latest forecast, and `#rowCount` when it was made. */
+  #forecastPages = 0;
+  #forecastRowCount = 0;
 
   constructor(source: ScanSource, range: ScanRange, timestamp: Timestamp) {
     super();
@@ -231,7 +244,7 @@ export class Scan extends ManyFields {
    * As `Pager.attempt`, but a miss in a turn without time left first waits for another turn. Otherwise the scans of a busy
    * process would hand each page to a thread, which costs several times as much as reading it from the system's memory.
    */
-  async #attempt<T>(body: () => T): Promise<T> {
+  async #attempt<T>(body: () => T, reading?: LongRead): Promise<T> {
     for (let waits = 0; waits < TURN_WAITS_MAX; waits++) {
       this.#source.requireOpen();
       try {
@@ -243,7 +256,42 @@ export class Scan extends ManyFields {
       if (turn === undefined) break;
       await turn;
     }
-    return this.#source.pager.attempt(body);
+    const forecast = (pagesMax: number): readonly PageId[] => this.#forecast(pagesMax, reading);
+    return this.#source.pager.attemptReadingAhead(body, forecast);
+  }
+
+  /**
+   * Lists the pages that the scan needs next. A forecast is twice as long as the previous one if
+   * the scan has advanced since, so a caller that stops early has little read in vain.
+   */
+  #forecast(pagesMax: number, reading: LongRead | undefined): readonly PageId[] {
+    if (this.#rowCount > this.#forecastRowCount || reading !== undefined) {
+      const doubled = Math.max(2 * this.#forecastPages, FIRST_FORECAST_PAGES);
+      this.#forecastPages = Math.min(doubled, pagesMax);
+      this.#forecastRowCount = this.#rowCount;
+    }
+    const upcoming = new UpcomingPages(this.#source.pager, this.#forecastPages, this.#timestamp);
+    if (reading !== undefined) {
+      reading.value.forecast(upcoming);
+      for (const { index, overflow } of this.#found.long)
+        if (index > reading.index) upcoming.addValue(overflow);
+    }
+    if (!this.#isDone && this.#left > 0) upcoming.addRange(this.#tree, this.#restOfRange());
+    return upcoming.pages;
+  }
+
+  #restOfRange(): UpcomingRange {
+    const { key, keyBytes, version } = this.#cursor;
+    const { gt, gte, lt, lte, reverse: isReverse = false, counts } = this.#range;
+    const here = new Probe().set(key, keyBytes, version);
+    const bound = isReverse ? (gt ?? gte) : (lt ?? lte);
+    const end = bound && new Probe().set(bound, bound.length, NEWEST_VERSION);
+    return {
+      low: isReverse ? end : here,
+      high: isReverse ? here : end,
+      isReverse,
+      values: counts === undefined ? "visible" : "none",
+    };
   }
 
   /** The long values of the entries found, by their index. */
@@ -261,7 +309,7 @@ export class Scan extends ManyFields {
         const row = { tree: this.#tree, key, version, overflow, moveCount: this.#moveCount };
         const room = this.#range.roomFor?.(overflow.length);
         const reader = new MovableValue(this.#pages, row, this.#packing, room);
-        values.set(index, await this.#attempt(() => reader.read()));
+        values.set(index, await this.#attempt(() => reader.read(), { index, value: reader }));
       }
     } finally {
       release?.();

@@ -4,12 +4,14 @@ import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
   MovableValue,
+  NEWEST_VERSION,
   OverflowReader,
   type OverflowValue,
   type PageReader,
   Probe,
   RowFinder,
   type TreeState,
+  UpcomingPages,
   type ValuePacking,
   cellValueAt,
   cellValueLength,
@@ -26,8 +28,8 @@ import {
   isKvsError,
   requireBytes,
 } from "@kvs/env/internal";
-import { PageMiss, type Pager } from "@kvs/pager/internal";
-import { MAIN_TREE, checkKeySize } from "../base/batch-format.ts";
+import { type PageId, PageMiss, type Pager } from "@kvs/pager/internal";
+import { KEY_BYTES_MAX, MAIN_TREE, checkKeySize } from "../base/batch-format.ts";
 import { type Forest } from "./forest.ts";
 import { type History } from "./history.ts";
 import { type Publisher } from "../log/publisher.ts";
@@ -145,6 +147,21 @@ export class StoreReads {
       if (!(error instanceof PageMiss) && !(error instanceof MemoryMiss)) throw error;
     }
     return this.#readLater(tree, key, options);
+  }
+
+  /** See `Store.readAhead`. */
+  readAhead(keys: Iterable<Uint8Array>): void {
+    this.#pager.readAhead((pagesMax) => {
+      const upcoming = new UpcomingPages(this.#pager, pagesMax);
+      const { state } = this.#forest.tree(MAIN_TREE);
+      const probe = new Probe();
+      for (const key of keys) {
+        if (upcoming.isFull) break;
+        if (key.length > KEY_BYTES_MAX) continue;
+        upcoming.addKey(state, probe.set(key, key.length, NEWEST_VERSION), "visible");
+      }
+      return upcoming.pages;
+    });
   }
 
   /** See `Store.getSync`. */
@@ -426,7 +443,13 @@ class RowReader {
     try {
       const row = { tree, key: ownKey, version, overflow, moveCount };
       const reader = new MovableValue(this.#pager, row, this.#packing);
-      return { value: await this.#pager.attempt(() => reader.read()), version };
+      const forecast = (pagesMax: number): readonly PageId[] => {
+        const upcoming = new UpcomingPages(this.#pager, pagesMax);
+        reader.forecast(upcoming);
+        return upcoming.pages;
+      };
+      const value = await this.#pager.attemptReadingAhead(() => reader.read(), forecast);
+      return { value, version };
     } finally {
       release?.();
     }

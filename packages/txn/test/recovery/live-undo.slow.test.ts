@@ -153,11 +153,11 @@ async function imagesOfUndo(): Promise<{
     if (isWatched) images.push(storage.worstCase());
     if (!isBroken || call.operation !== "readAt" || !call.path.endsWith("pages.kvs"))
       return undefined;
-    if (++reads !== 25) return undefined;
-    isBroken = false;
-    return { type: "error", code: "DISK_IO" };
+    return ++reads < 25 ? undefined : { type: "error", code: "DISK_IO" };
   };
   const hooks = {
+    // One failed read would not do: a page that fails to be read ahead is read again.
+    probe: (name: string) => void (isBroken &&= name !== "txn.live-undo"),
     buggify: (site: string) => site === "wal.small-groups",
   };
   await withStore(
@@ -267,22 +267,24 @@ test("leaves that undo left empty are merged away soon", async () => {
 function brokenAndFull(): {
   readonly state: { isArmed: boolean; isFull: boolean };
   readonly onCall: (call: DiskCall) => Verdict | undefined;
+  readonly probe: (name: string) => void;
 } {
   const state = { isArmed: false, isFull: false };
   let reads = 0;
   const onCall = ({ operation, path }: DiskCall): Verdict | undefined => {
     if (!path.endsWith("pages.kvs")) return undefined;
     if (state.isFull && operation === "writeAt") return { type: "error", code: "DISK_FULL" };
-    if (!state.isArmed || operation !== "readAt" || ++reads !== 12) return undefined;
-    state.isArmed = false;
-    state.isFull = true;
+    if (!state.isArmed || operation !== "readAt" || ++reads < 38) return undefined;
     return { type: "error", code: "DISK_IO" };
   };
-  return { state, onCall };
+  const probe = (name: string): void => {
+    if (name === "txn.live-undo") Object.assign(state, { isArmed: false, isFull: true });
+  };
+  return { state, onCall, probe };
 }
 
 test("undo that finds no room for its pages waits until there is some", async () => {
-  const { state, onCall } = brokenAndFull();
+  const { state, onCall, probe } = brokenAndFull();
   await withStore(
     newStorage(),
     async (store, { clock }) => {
@@ -290,9 +292,10 @@ test("undo that finds no room for its pages waits until there is some", async ()
       const before = await contentOf(store);
       state.isArmed = true;
       const failed = store.propose(encodedAsIs(wideBatch()));
-      failed.catch(() => undefined);
+      let hasFailed = false;
+      failed.catch(() => (hasFailed = true));
       await sleep(clock, 3000);
-      expect(state.isFull).toBe(true);
+      expect([state.isFull, hasFailed]).toEqual([true, false]);
       expect(store.isPoisoned).toBe(false);
       state.isFull = false;
 
@@ -302,12 +305,12 @@ test("undo that finds no room for its pages waits until there is some", async ()
       await store.batch([put("later", "1")]);
       await expectSound(store);
     },
-    { store: { memoryBytes: 4 * 4096 }, world: { disk: { onCall } } },
+    { store: { memoryBytes: 4 * 4096 }, world: { disk: { onCall }, hooks: { probe } } },
   );
 });
 
 test("a store that is closed while undo waits for room leaves the rest to recovery", async () => {
-  const { state, onCall } = brokenAndFull();
+  const { state, onCall, probe } = brokenAndFull();
   const storage = newStorage();
   let before: Record<string, string> = {};
   await withStore(
@@ -323,7 +326,7 @@ test("a store that is closed while undo waits for room leaves the rest to recove
       await store.close().catch(() => undefined);
       await answer;
     },
-    { store: { memoryBytes: 4 * 4096 }, world: { disk: { onCall } } },
+    { store: { memoryBytes: 4 * 4096 }, world: { disk: { onCall }, hooks: { probe } } },
   );
   await withStore(storage, async (store) => {
     expect(await contentOf(store)).toEqual(before);

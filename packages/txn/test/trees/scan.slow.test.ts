@@ -257,7 +257,6 @@ test("a test in the page is given each value that a plain scan finds, once and i
     for (const snapshot of snapshots) {
       const range = { snapshot, gte: bytes(`key ${random.below(3)}`), reverse: random.chance(0.2) };
       const all = await valuesOf(store, range);
-      const inPage = all.map((value) => (value.length > 4096 ? "" : value));
       const tested: string[] = [];
       const keeps = (page: Uint8Array, from: number, to: number): boolean => {
         tested.push(text(page.subarray(from, to)));
@@ -266,6 +265,8 @@ test("a test in the page is given each value that a plain scan finds, once and i
 
       const kept = await valuesOf(store, { ...range, keeps });
 
+      // A long value is given only if its pages are cached, as they may be after reading ahead.
+      const inPage = all.map((value, at) => (value.length > 4096 && !tested[at] ? "" : value));
       expect(tested).toEqual(inPage);
       expect(kept).toEqual(all.filter((_, at) => inPage[at]! < "2"));
       snapshot.close();
