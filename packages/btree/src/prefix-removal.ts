@@ -5,7 +5,7 @@ import { Descent } from "./descent.ts";
 import { PageEditor } from "./page-editor.ts";
 import { writeRemove } from "./page-op.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
-import { NEWEST_VERSION } from "./probe.ts";
+import { NEWEST_VERSION, Probe } from "./probe.ts";
 import { RowRemoval } from "./row-removal.ts";
 import { findChild } from "./search.ts";
 import { TreeMerge } from "./tree-merge.ts";
@@ -20,6 +20,7 @@ import {
   prefixLength,
 } from "./tree-page.ts";
 import { type TreeState } from "./tree-state.ts";
+import { type UpcomingPages } from "./upcoming-pages.ts";
 
 /**
  * Removes every version of every key that begins with a prefix, from left to right, and frees the
@@ -68,6 +69,14 @@ export class PrefixRemoval {
   /** Whether others may change the tree before the next step. */
   get mayPause(): boolean {
     return !this.#isMerging;
+  }
+
+  /** Lists the leaves that are left, and the shared pages of their values. */
+  forecast(upcoming: UpcomingPages): void {
+    const lastKey = new Uint8Array(TREE_KEY_BYTES_MAX).fill(0xff);
+    lastKey.set(this.#prefix);
+    const high = new Probe().set(lastKey, lastKey.length, 0);
+    upcoming.addRange(this.#tree, { low: this.#descent.probe, high, values: "tails" });
   }
 
   /** Call it after each pause. */

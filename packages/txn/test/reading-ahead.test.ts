@@ -1,6 +1,7 @@
 import { type Environment, sleep } from "@kvs/env/internal";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { dropSpace } from "../src/base/space-drop.ts";
 import { type Mutation, Store, type StoreOptions } from "../src/index.ts";
 import { bytes, contentOf, del, encodedAsIs, put } from "./fixture.ts";
 
@@ -13,8 +14,10 @@ function keyOf(row: number): string {
   return String((row * 7919) % 10_007).padStart(5, "0");
 }
 
-function rows(from: number, count: number, valueBytes: number): Mutation[] {
-  return Array.from({ length: count }, (_, at) => put(keyOf(from + at), "v".repeat(valueBytes)));
+function rows(from: number, count: number, valueBytes: number, prefix = ""): Mutation[] {
+  return Array.from({ length: count }, (_, at) =>
+    put(prefix + keyOf(from + at), "v".repeat(valueBytes)),
+  );
 }
 
 /**
@@ -25,6 +28,7 @@ async function measure(
   valueBytes: number,
   body: (store: Store, environment: Environment) => Promise<unknown>,
   options: Partial<StoreOptions> = {},
+  prefix = "",
 ): Promise<{ reads: number; depth: number }> {
   const simulation = new Simulation({ seed: 1, knobs: { buggify: false } });
   const startsMs: number[] = [];
@@ -38,7 +42,8 @@ async function measure(
   });
   host.start(async (environment) => {
     const first = await Store.open(environment, OPTIONS);
-    for (let from = 0; from < ROWS; from += 20) await first.batch(rows(from, 20, valueBytes));
+    for (let from = 0; from < ROWS; from += 20)
+      await first.batch(rows(from, 20, valueBytes, prefix));
     await first.close();
     const store = await Store.open(environment, { ...OPTIONS, ...options });
     host.configureDisk({ latencyMinMicros: READ_MS * 1000 });
@@ -125,6 +130,20 @@ test("the vacuum reads the tails of deleted values together", async () => {
 
   expect(depth).toBeGreaterThan(3);
 });
+
+test.each([900, 2500])(
+  "freeing a dropped space with values of %i bytes reads ahead",
+  async (valueBytes) => {
+    const drop = async (store: Store, { clock }: Environment): Promise<void> => {
+      await store.propose(encodedAsIs([dropSpace(0x6161_6161)]));
+      await sleep(clock, 5000);
+    };
+
+    const { depth } = await measure(valueBytes, drop, {}, "aaaa");
+
+    expect(depth).toBeGreaterThan(3);
+  },
+);
 
 test("a compaction reads ahead", async () => {
   const { depth } = await measure(2500, (store) => store.compact());

@@ -1,4 +1,4 @@
-import { PrefixRemoval } from "@kvs/btree/internal";
+import { PrefixRemoval, UpcomingPages } from "@kvs/btree/internal";
 import {
   Backoff,
   type Environment,
@@ -179,6 +179,11 @@ export class DropReclaimer {
       } catch (error) {
         if (!(error instanceof PageMiss)) throw error;
         if (await attemptMini(this.#deps, step)) return true;
+        pager.readAhead((pagesMax) => {
+          const upcoming = new UpcomingPages(pager, pagesMax);
+          removal.forecast(upcoming);
+          return upcoming.pages;
+        });
         steps = STEPS_PER_TURN;
       }
     }
