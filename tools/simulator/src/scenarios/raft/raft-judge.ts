@@ -131,6 +131,7 @@ export class RaftJudge {
   /** A message leaves its node. */
   onSend(message: Message): void {
     const { from, term } = message;
+    this.#probeSnapshot(message);
     if ("isPreVote" in message && message.isPreVote) return;
     if (!isPromise(message)) return;
     // Answers that wait for one sync leave peer by peer, so that an older term's may follow a newer's:
@@ -143,7 +144,6 @@ export class RaftJudge {
     this.#spoken.set(from, Math.max(term, this.#spoken.get(from) ?? 0));
     if (message.type === "vote-request") this.#onCandidate(from, term);
     if (message.type === "vote-response" && message.granted) this.#vote(from, term, message.to);
-    this.#probeSnapshot(message);
   }
 
   #probeSnapshot(message: Message): void {
