@@ -180,7 +180,7 @@ function drawSettings(random: Random, isCalm: boolean): Partial<RaftSettings> {
     inflightMessagesMax: pick(random, [1, 2, 8, 64]),
     applyMaxBytes: pick(random, [1, 1000, 1 << 23]),
     cacheMaxBytes: pick(random, [0, 200, 1 << 24]),
-    snapshotChunkBytes: pick(random, [16, 100, 1 << 18]),
+    snapshotChunkBytes: pick(random, [1, 4, 1 << 18]), // tiny, so that a tiny state fills a window
     snapshotRetryTicks: pick(random, [5, 30]),
     quietAfterTicks: random.chance(0.2) ? 10 : 0,
   };
