@@ -108,7 +108,8 @@ test("an expired write whose refusal is lost does not commit after a later write
     const db = await connect({ timeoutMs: 5000 });
     await db.kv.put("other", "initial");
     const name = await leader();
-    const waiters = times(8, () => failureOf(db.kv.put("k", "late")));
+    // These fill the connection. The reset releases their lock, so their retries succeed.
+    const waiters = times(8, () => db.kv.put("k", "late"));
     const expired = db.kv.put("other", "earlier").catch(() => undefined);
     await sleep(4450);
     const later = db.kv.put("other", "later");

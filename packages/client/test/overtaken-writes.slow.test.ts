@@ -232,6 +232,66 @@ describe("a write that has waited too long for a lock", () => {
     }));
 });
 
+describe("a write whose first copy times out while its retry waits", () => {
+  /** The server stops the first copy after 3,600 ms, and the retry after 4,000 ms. */
+  const TIMEOUT_MS = 4000;
+
+  /** The second call begins a second after the first. The locks are released after 3,700 ms. */
+  async function afterFirstCopy(
+    world: ReplicatedWorld,
+    first: Call,
+    second: Call,
+  ): Promise<string[]> {
+    await using db = await world.connect({ timeoutMs: TIMEOUT_MS });
+    await db.kv.put("new", 0); // opens the session
+    const leader = await world.leader();
+    const { environment } = world.simulation.addHost("other");
+    await using other = await connectWith(environment, "kvs://n1,n2,n3/app");
+    const holder = await other.begin();
+    await holder.getForUpdate("old");
+    await holder.collection("people").delete("ada");
+    const released = world.sleep(3700).then(() => holder.rollback());
+    const stopped = outcomeOf(first(db));
+    await world.sleep(1000);
+    const later = outcomeOf(second(db));
+    await world.sleep(EXECUTED_MS);
+    world.simulation.network.resetConnections("client", leader);
+    await released;
+    return [await stopped, await later];
+  }
+
+  const put: Call = (db) => db.kv.put("old", 2);
+  const putOther: Call = (db) => db.kv.put("new", 1);
+  const update =
+    (filter: { _id: string } | { name: string }): Call =>
+    (db) =>
+      db.collection("people").updateOne(filter, { $set: { isLate: true } });
+
+  test.each<[string, Call]>([
+    ["a key", put],
+    ["an id", update({ _id: "ada" })],
+  ])("is executed after a later write of another key, if it names %s", (_, first) =>
+    withPeople(async (__, world) => {
+      expect(await afterFirstCopy(world, first, putOther)).toEqual(["ok", "ok"]);
+    }),
+  );
+
+  test("does not undo a later write of its key", () =>
+    withPeople(async (db, world) => {
+      const outcomes = await afterFirstCopy(world, put, (each) => each.kv.put("old", 3));
+
+      expect(outcomes).toEqual(["WRITE_OVERTAKEN unknown", "ok"]);
+      expect(await db.kv.get("old")).toBe(3);
+    }));
+
+  test("is not executed after any later write, if it has a filter", () =>
+    withPeople(async (_, world) => {
+      const outcomes = await afterFirstCopy(world, update({ name: "Ada" }), putOther);
+
+      expect(outcomes).toEqual(["WRITE_OVERTAKEN unknown", "ok"]);
+    }));
+});
+
 test("the victim of a deadlock comes before a later write of its key", () =>
   withPeople(async (db, world) => {
     const holder = await db.begin();

@@ -427,6 +427,17 @@ export const mutants = [
     },
   },
   {
+    id: "server.order-timeout-is-final",
+    breaks: "the timeout of a first copy cancels a retry that no write of its key has overtaken",
+    file: "packages/server/src/replication/sessions/no-effect-writes.ts",
+    find: "if (tracked === undefined || tracked.isRefused) this.end(write);",
+    replace: "this.end(write);",
+    tests: {
+      "packages/client/test/overtaken-writes.slow.test.ts":
+        "is executed after a later write of another key",
+    },
+  },
+  {
     id: "server.order-pass-unnoted",
     breaks: "a write that timed out on a lock is made behind a later write of its key",
     file: "packages/server/src/replication/raft-commit-log.ts",

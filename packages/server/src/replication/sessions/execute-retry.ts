@@ -16,7 +16,7 @@ export interface ResultRules<T> {
 /** What retries need from a commit log. `RaftCommitLog` and `WriteClaims` explain the members. */
 export interface SessionLog {
   readonly claims: Pick<WriteClaims, "find" | "isClaimed">;
-  readonly noEffectWrites: Pick<NoEffectWrites, "end">;
+  readonly noEffectWrites: Pick<NoEffectWrites, "end" | "timeOut">;
   cancel(write: NumberedWrite): Promise<void>;
   untilDecided(write: NumberedWrite): Promise<void>;
 }
@@ -85,7 +85,10 @@ export async function failWrite(
       ? await awaitCopyInFlight(log, write)
       : log.claims.find(write);
     if (version === NO_EFFECT) throw overtakenError("none");
-  } else if (isFinalRefusal(error)) log.noEffectWrites.end(write);
+  } else if (isFinalRefusal(error)) {
+    if (isKvsError(error, "DEADLINE_EXCEEDED")) log.noEffectWrites.timeOut(write);
+    else log.noEffectWrites.end(write);
+  }
   throw error;
 }
 

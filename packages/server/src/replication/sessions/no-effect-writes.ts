@@ -20,6 +20,8 @@
  *    canceled only if it has blocked them for `BLOCK_MS`.
  * 3. Writes without effect do not cancel each other, so polling adds nothing to the log.
  * 4. A write below the floor of its session will not be retried, and is forgotten.
+ * 5. A timeout is not a final result. The first copy of a write stops before its client's deadline,
+ *    and a retry may still succeed. So a write that was passed over stays in that state.
  */
 import { type Clock, assert } from "@kvs/env/internal";
 import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
@@ -126,6 +128,15 @@ export class NoEffectWrites {
     if (!this.#deps.hasLater(write)) return this.cancelBeforeNext(write);
     this.#forget(write);
     this.#deps.cancel(write);
+  }
+
+  /**
+   * Records that one copy of a write has timed out. If the write was passed over, only a later
+   * write of its keys cancels it. Otherwise its keys are unknown, and it ends.
+   */
+  timeOut(write: NumberedWrite): void {
+    const tracked = this.#sessions.get(write.session)?.bySequence.get(write.sequence);
+    if (tracked === undefined || tracked.isRefused) this.end(write);
   }
 
   /** Makes the next write of the session cancel this one, whatever its keys. */
