@@ -68,7 +68,7 @@ function openLeader(): { log: RaftCommitLog; raft: SteppedRaft } {
     clock: new Simulation({ seed: 1 }).addHost("n1").environment.clock,
     node: raft as never,
     machine: { nowTs: 0, sessions: raft.sessions } as never,
-    diskSpace: { canReserve: () => true, reserve() {}, release() {} } as never,
+    diskSpace: { pendingBytes: 0, hasSpace: () => true, reserve() {}, release() {} } as never,
     fence: { isRaised: false, admits: () => false },
     timelineCount: () => 0,
     term: 1,
