@@ -194,12 +194,13 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     const { indexSearch, hint } = this.#query;
     const seeing = view.catalog();
     const catalog = seeing instanceof Promise ? await seeing : seeing;
-    const { source, meter, turns, sink } = this.#deps;
+    const { source, meter, turns } = this.#deps;
     if (this.#asksForOrder) requireNaturalOrder(catalog, source.collection);
     const query = plannedQuery(this.#query, this.#need);
     const fixed = fixedPathOf(catalog, this.#query, query, turns);
     // An explanation counts the documents that do not match, too.
-    if (!explains && fixed === undefined) view = this.#filtered(view, catalog);
+    const isPlainRead = !explains && fixed === undefined;
+    if (isPlainRead) view = this.#filtered(view, catalog);
     let path: AccessPath;
     if (fixed !== undefined) path = fixed;
     else if (indexSearch === undefined) {
@@ -212,28 +213,35 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
     if (fixed === undefined) this.#indexes = catalog.maintained;
     source.observer?.begin(this);
     this.isSorted = path.isSorted;
-    if (!explains && fixed === undefined) this.#storedCount = this.#findStoredCount(view, query);
-    if (this.#storedCount !== undefined) return;
-    if (!matchesNothing(query.filter)) {
-      const { sortSpace, scans } = source;
-      const needsSlot = scans !== undefined;
-      this.#reader = path.open({ view, query, examined: meter, sortSpace, sink, needsSlot });
-    }
+    if (isPlainRead && this.#takeStoredCount(view, query)) return;
+    this.#openReader(path, view, query);
     if (!explains) return view.noteReads(path.plans);
     meter.stop();
     this.explained = await path.explain();
     meter.start();
   }
 
-  /** A hint may name a partial index, and a rule hides documents, so both need the scan. */
-  #findStoredCount({ rows, space }: CollectionView, query: PlannedQuery): number | undefined {
+  #openReader(path: AccessPath, view: CollectionView, query: PlannedQuery): void {
+    if (matchesNothing(query.filter)) return;
+    const { source, meter, sink } = this.#deps;
+    const { sortSpace, scans } = source;
+    const needsSlot = scans !== undefined;
+    this.#reader = path.open({ view, query, examined: meter, sortSpace, sink, needsSlot });
+  }
+
+  /**
+   * Returns whether the store's counter answers the search. A hint may name a partial index, and a
+   * rule hides documents, so both need the scan.
+   */
+  #takeStoredCount({ rows, space }: CollectionView, query: PlannedQuery): boolean {
     const { hint, indexSearch, rule } = this.#query;
-    if (this.#need !== "count" || (hint ?? indexSearch ?? rule) !== undefined) return undefined;
+    if (this.#need !== "count" || (hint ?? indexSearch ?? rule) !== undefined) return false;
     const shortcut = rows.shortcuts["stored-count"];
-    if (!matchesEverything(query.filter) || !shortcut.isOn) return undefined;
-    const count = rows.rowCount?.(space);
-    if (count !== undefined) shortcut.noteTaken();
-    return count?.rows;
+    if (!matchesEverything(query.filter) || !shortcut.isOn) return false;
+    this.#storedCount = rows.rowCount?.(space)?.rows;
+    if (this.#storedCount === undefined) return false;
+    shortcut.noteTaken();
+    return true;
   }
 
   #filtered(view: CollectionView, catalog: Catalog): CollectionView {

@@ -87,9 +87,7 @@ export class VerdictSource {
     const plan = this.#plan;
     if (plan === undefined) return NO_DELAY;
     const mean = plan.latencyMeanMicros ?? 0;
-    let micros = plan.latencyMinMicros ?? 0;
-    if (SYNCS.has(operation)) micros += plan.syncMicros ?? 0;
-    if (operation === "readAt") micros += plan.readMicros ?? 0;
+    let micros = (plan.latencyMinMicros ?? 0) + extraMicrosOf(operation, plan);
     if (mean > 0) micros += -Math.log(1 - this.stream("latency").nextFloat()) * mean;
     let stallMicros = 0;
     if ((plan.stall ?? 0) > 0) {
@@ -121,4 +119,10 @@ const NO_DELAY = { micros: 0, stallMicros: 0 };
 
 function drawShort(bytes: number, random: Random): DiskVerdict {
   return { type: "short", bytes: 1 + random.below(Math.max(1, bytes)) };
+}
+
+/** The time that a sync or a read takes in addition to the latency of every call. */
+function extraMicrosOf(operation: DiskOperation, plan: DiskFaultPlan): number {
+  if (SYNCS.has(operation)) return plan.syncMicros ?? 0;
+  return operation === "readAt" ? (plan.readMicros ?? 0) : 0;
 }
