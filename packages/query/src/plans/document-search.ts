@@ -209,16 +209,20 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
       this.#fields?.dependOn(indexesOf(choice, catalog));
       path = new PlannedPath(choice, planner, hint !== undefined);
     } else path = await indexSearch.accessPath(view, query, turns, hint);
-    this.#path = path;
     if (fixed === undefined) this.#indexes = catalog.maintained;
-    source.observer?.begin(this);
-    this.isSorted = path.isSorted;
+    this.#adopt(path);
     if (isPlainRead && this.#takeStoredCount(view, query)) return;
     this.#openReader(path, view, query);
     if (!explains) return view.noteReads(path.plans);
     meter.stop();
     this.explained = await path.explain();
     meter.start();
+  }
+
+  #adopt(path: AccessPath): void {
+    this.#path = path;
+    this.#deps.source.observer?.begin(this);
+    this.isSorted = path.isSorted;
   }
 
   #openReader(path: AccessPath, view: CollectionView, query: PlannedQuery): void {
