@@ -320,6 +320,7 @@ const NO_POOL: Readonly<Record<Place, string>> = {
   "search/src/analysis/word-cache.ts WORDS_MAX":
     "a word belongs to no owner, and one that is forgotten is only analyzed again",
   "server/src/access/access.ts REMEMBERED_MAX": "rights that are forgotten are worked out again",
+  "server/src/limits/connection-slots.ts WAITING_MAX": "before the login there is no owner",
   "server/src/login/connection-login.ts UNPROVEN_MAX": "before the login there is no owner",
   "server/src/login/jwt-verifier.ts CHECKS_MAX": "before the login there is no owner",
   "server/src/login/password-check.ts WAITING_MAX REMEMBERED_MAX":
