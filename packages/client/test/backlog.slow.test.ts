@@ -118,6 +118,35 @@ test("puts of one key keep their order while they wait for a slow leader", () =>
     expect(await db.kv.get("key 0")).toBe(99);
   }));
 
+test.each([
+  { later: "no later write", laterKey: undefined, outcome: "stored", value: VALUE },
+  { later: "a later write of another key", laterKey: "other", outcome: "stored", value: VALUE },
+  { later: "a later write of its key", laterKey: "key", outcome: "WRITE_OVERTAKEN", value: 1 },
+])("a retry that a slow leader refuses is $outcome after $later", ({ laterKey, outcome, value }) =>
+  withSlowNodes(async ({ connect, leading, throttle, simulation, sleep: wait }) => {
+    const db = await connect({ timeoutMs: 8000 });
+    throttle(leading, 0.3); // a write takes 3 s, so a retry that has waited for one seems too late
+    for (let at = 0; at < 4; at++) await db.collection("c").insert({ at, value: VALUE });
+    const earlier = db.kv.put("earlier", VALUE);
+    await wait(100);
+    throttle(leading, 0);
+
+    const cut = simulation.network.cut("client", leading);
+    const retried = db.kv.put("key", VALUE).then(
+      () => "stored",
+      (error: unknown) => (isKvsError(error) ? error.code : error),
+    );
+    await wait(50);
+    simulation.network.resetConnections("client", leading);
+    cut.heal();
+    await wait(500);
+    await Promise.all([earlier, laterKey === undefined ? undefined : db.kv.put(laterKey, 1)]);
+
+    expect(await retried).toBe(outcome);
+    expect(await db.kv.get("key")).toBe(value);
+  }),
+);
+
 test("a single pause of the leader's store fails no write that still has time", () =>
   withSlowNodes(async ({ connect, leading, throttle, sleep: wait }) => {
     const db = await connect({ timeoutMs: 10_000 });

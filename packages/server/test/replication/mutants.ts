@@ -438,6 +438,16 @@ export const mutants = [
     },
   },
   {
+    id: "server.order-retry-timeout-is-final",
+    breaks: "a backlog cancels a retry, whose next copy fails although nothing has overtaken it",
+    file: "packages/server/src/replication/sessions/execute-retry.ts",
+    find: 'if (!isKvsError(error, "DEADLINE_EXCEEDED")) return;',
+    replace: "return;",
+    tests: {
+      "packages/client/test/backlog.slow.test.ts": "a retry that a slow leader refuses is stored",
+    },
+  },
+  {
     id: "server.order-pass-unnoted",
     breaks: "a write that timed out on a lock is made behind a later write of its key",
     file: "packages/server/src/replication/raft-commit-log.ts",

@@ -33,6 +33,8 @@ export type Recall<T> = (version: Timestamp) => T | Promise<T>;
  *    been canceled, so that no other copy can take effect.
  * 3. A canceled write is still evaluated, to compute its result. If it would change something this
  *    time, it fails with `WRITE_OVERTAKEN`.
+ * 4. A timeout does not cancel the write, so its outcome is `unknown`. A leader with a backlog
+ *    refuses a write well before its deadline, and the client then retries it again.
  *
  * @param evaluate Evaluates and commits the write, with the leader's engine of the current turn.
  * @throws {KvsError} `SESSION_EXPIRED`, `WRITE_OVERTAKEN`; as `RaftCommitLog`, and `evaluate`.
@@ -60,7 +62,7 @@ export async function executeRetry<T>(
         if (version === NO_EFFECT) throw overtakenError("unknown");
         continue;
       }
-      if (!isFinalRefusal(error)) throw error;
+      throwUnlessFinal(log, write, error);
       settled = { status: "rejected", reason: error };
     }
     const done = await outcomeOf(log, write);
@@ -123,6 +125,17 @@ async function awaitCopyInFlight(
 ): Promise<Timestamp | undefined> {
   await log.untilDecided(write);
   return log.claims.find(write);
+}
+
+/** Throws if the error of a retry leaves the write open for another copy. */
+function throwUnlessFinal(log: SessionLog, write: NumberedWrite, error: unknown): void {
+  if (!isFinalRefusal(error)) throw error;
+  if (!isKvsError(error, "DEADLINE_EXCEEDED")) return;
+  log.noEffectWrites.timeOut(write);
+  const message =
+    "the response to the write was lost, and its retry could not finish within the timeout; " +
+    "read the data before you retry it";
+  throw protocolError("DEADLINE_EXCEEDED", message, { outcome: "unknown", cause: error });
 }
 
 /** @param outcome `unknown` if an earlier response was lost. */
