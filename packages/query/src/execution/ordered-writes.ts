@@ -196,7 +196,10 @@ export class OrderedWrite {
 
   /** The next number that may have a document, after a number whose document was deleted. */
   async #next(number: number): Promise<number> {
-    const published = decodeCappedState(await this.#rows.read(cappedStateKey(this.#order)));
+    const stateKey = cappedStateKey(this.#order);
+    // Without its state, the collection has been dropped, and the write is evaluated again.
+    if ((await this.#rows.readForWrite(stateKey)) === undefined) return Infinity;
+    const published = decodeCappedState(await this.#rows.read(stateKey));
     const unpublished = Math.max(published.last, number) + 1;
     return Math.min(unpublished, (await findNumber(this.#rows, this.#order, number)) ?? Infinity);
   }

@@ -32,7 +32,7 @@ export function hasDropped({ isDropped, indexes }: CatalogEntry): boolean {
   return isDropped === true || indexes.some(({ state }) => state === "dropping");
 }
 
-/** Rule 4. It does not try to raise the format, because a drop can do without. */
+/** Rule 4. It may finish a raise of the format, but begins none, because a drop can do without. */
 export async function canDropSpaces(rows: RowStore): Promise<boolean> {
   return rows.format >= FORMAT_25 && (await rows.hasFormat25());
 }

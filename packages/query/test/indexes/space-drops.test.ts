@@ -2,7 +2,7 @@ import { type Environment, createRandom, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
 import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type Store } from "@kvs/txn";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { openEngine } from "../../src/engine/open/open-database.ts";
 import { newStorage } from "../fixture.ts";
 
@@ -44,6 +44,53 @@ test("a drop frees a collection and its index with two commits", () =>
     expect(commitCount).toBe(2);
     expect(store.stats().dataBytes).toBeLessThan(dataBytes / 20);
     expect(await store.check()).toEqual([]);
+  }));
+
+/** Completes `action` while the store's `nth` read of a document is waiting, as for a slow disk. */
+function duringDocumentRead(
+  store: Store,
+  nth: number,
+  action: () => Promise<unknown>,
+): { count: number } {
+  const read = store.read.bind(store);
+  const laterReads = { count: 0 };
+  let documentCount = 0;
+  vi.spyOn(store, "read").mockImplementation((key, options) => {
+    const row = read(key, options);
+    if (documentCount >= nth) laterReads.count++;
+    const isDocument = !(row instanceof Promise) && (row?.value.length ?? 0) >= 300;
+    return isDocument && ++documentCount === nth ? action().then(() => read(key, options)) : row;
+  });
+  return laterReads;
+}
+
+test("an expiry writes nothing to a collection that is dropped while it reads", () =>
+  withFolder(newStorage(), {}, async (database, store, { clock }) => {
+    const things = database.collection("things");
+    const at = new Date(clock.wallMs());
+    await things.createIndex({ at: 1 }, { expireAfterSeconds: 5 });
+    await things.insertMany(Array.from({ length: 20 }, () => ({ at, text: "x".repeat(300) })));
+    let commitCount = 0;
+    store.onBatch(() => void commitCount++);
+    duringDocumentRead(store, 5, () => things.drop());
+
+    await sleep(clock, 120_000);
+
+    expect(commitCount).toBe(2);
+  }));
+
+test("an insert stops evicting from a capped collection that is dropped while it reads", () =>
+  withFolder(newStorage(), {}, async (database, store) => {
+    const log = database.collection("log");
+    await database.createCollection("log", { capped: true, size: 1 << 20, max: 500 });
+    await log.insertMany(Array.from({ length: 500 }, () => ({ text: "x".repeat(300) })));
+    const laterReads = duringDocumentRead(store, 1, () => log.drop());
+
+    await log.insert({ text: "new" });
+
+    expect(await log.count()).toBe(1);
+    expect(laterReads.count).toBeGreaterThan(0);
+    expect(laterReads.count).toBeLessThan(100);
   }));
 
 test.each(["collection", "index"])("a full disk accepts the drop of the %s", (kind) => {

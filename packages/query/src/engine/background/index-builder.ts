@@ -311,8 +311,8 @@ export class IndexBuilder extends ManyFields {
     if (entries.length === 0) return false;
     const keys = entries.map((entry) => rowKeyOfEntry(this.#space, entry));
     await rows.write(keys, async (): Promise<Evaluation> => {
-      const { maintained } = await this.#catalogs.current(this.#space);
-      const now = maintained.find(({ space }) => space === index.space);
+      const catalog = await this.#catalogs.current(this.#space);
+      const now = catalog.maintained.find(({ space }) => space === index.space);
       if (now?.definition.expireAfterSeconds !== index.definition.expireAfterSeconds) return [];
       const changes = new Map<string, DocumentChange>();
       let bytes = 0;
@@ -324,6 +324,8 @@ export class IndexBuilder extends ManyFields {
         if (row !== undefined) changes.set(key.join(), { type: "delete", key, before: row.value });
         if ((bytes += row?.value.length ?? 0) > SLICE_BYTES) break;
       }
+      // This write uses no name, so nothing else would notice a drop during its reads.
+      if (!catalog.isCurrent) return [];
       return mutationsFor({ space: this.#space, rows, catalogs: this.#catalogs }, [
         ...changes.values(),
       ]);
