@@ -98,6 +98,8 @@ interface LockSet {
   readonly keys: LockKeySet;
   /** The same keys, if the owner adds those that it finds free. */
   readonly growing?: Set<string>;
+  /** Whether the owner has been granted all of the keys. A guard can then no longer make it wait. */
+  isHeld: boolean;
   /** Keys for which the owner has an entry, or waits at one. */
   readonly entered: Set<string>;
   /** Waits for such keys that the owner has still to await. */
@@ -236,7 +238,7 @@ export class LockTable {
   ): Promise<void> {
     this.#options.beforeAsking?.();
     const turns = TurnBudget.of(this.#options.clock);
-    const set: LockSet = { request, keys, entered: new Set(), waits: [] };
+    const set: LockSet = { request, keys, isHeld: false, entered: new Set(), waits: [] };
     this.#sets.push(set);
     let count = 0;
     for (const key of keys.keys()) {
@@ -249,6 +251,7 @@ export class LockTable {
       }
     }
     if (set.endedBy !== undefined) throw set.endedBy();
+    set.isHeld = true;
   }
 
   /** Called once an owner can be followed. Passes each of its locks to the next writer in the queue, if that writer may follow. */
@@ -410,13 +413,19 @@ export class LockTable {
     for (const set of this.#sets) {
       if (!set.keys.has(key)) continue;
       const isOwn = set.request.owner === owner;
-      if (isOwn && (set.entered.has(key) || this.#isFree(request))) return undefined;
+      if (isOwn && (set.isHeld || set.entered.has(key) || this.#isFree(request))) return undefined;
       if (set.entered.has(key)) continue;
       set.entered.add(key);
       if (isOwn) return this.#ask(request);
-      noteWait(set, this.#ask({ ...set.request, key }));
+      this.#enter(set, key);
     }
     return this.#isFree(request) && this.#tryGrowSet(request) ? undefined : this.#ask(request);
+  }
+
+  /** Gives a set its entry at a key that somebody else asks for. */
+  #enter(set: LockSet, key: string): void {
+    if (set.isHeld && !this.#locks.has(key)) this.#take(key, set.request.owner);
+    else noteWait(set, this.#ask({ ...set.request, key }));
   }
 
   /** Adds a free key to the set of an owner that holds many. */
@@ -426,7 +435,8 @@ export class LockTable {
     if (growing === undefined) {
       if (!this.takesSet(owner.heldKeys?.length ?? 0)) return false;
       growing = new Set();
-      this.#sets.push({ request, keys: growing, growing, entered: new Set(), waits: [] });
+      const entered = new Set<string>();
+      this.#sets.push({ request, keys: growing, growing, isHeld: true, entered, waits: [] });
     }
     growing.add(key);
     return true;
@@ -447,8 +457,7 @@ export class LockTable {
     if (found === undefined) {
       const guardian = this.#guards.guardianOf(key, owner);
       if (guardian !== undefined) return this.#wait(this.#makeGuarded(key, guardian), request);
-      this.#locks.set(key, owner);
-      this.#noteHeld(owner, key);
+      this.#take(key, owner);
       return undefined;
     }
     const isLock = found instanceof Lock;
@@ -466,6 +475,11 @@ export class LockTable {
     const lock = new Lock(key, found);
     this.#locks.set(key, lock);
     return this.#wait(lock, request);
+  }
+
+  #take(key: string, owner: LockOwner): void {
+    this.#locks.set(key, owner);
+    this.#noteHeld(owner, key);
   }
 
   /** A guardian may ask for a key at which others wait for it: it goes first, unless another guards the key, too. */

@@ -2,6 +2,7 @@ import { FreshMap, type KvsError, createRandom, isKvsError, pick } from "@kvs/en
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { SEPARATE_LOCKS_MAX } from "../../src/isolation/lock-key.ts";
 import { type LockOwner, LockTable } from "../../src/isolation/lock-table.ts";
 import { WaitSearch } from "../../src/isolation/wait-graph.ts";
 
@@ -425,6 +426,26 @@ test.each<[string, (table: LockTable, owner: TestOwner) => unknown]>([
   }
 
   expect(order).toEqual(["T1 ends", "set", "T2 ends", "c", "T3 ends"]);
+});
+
+test.each<[string, (owner: TestOwner, keys: string[]) => Promise<unknown>]>([
+  ["as a set", (owner, keys) => owner.lockSet(keys)],
+  ["one by one", (owner, keys) => Promise.all(keys.map((key) => owner.lock(key)))],
+])("a later guard takes none of many keys that were locked %s", async (_, lockAll) => {
+  const [table] = makeTable();
+  const [holder, guardian, other] = owners(table, 3) as [TestOwner, TestOwner, TestOwner];
+  const many = Array.from({ length: SEPARATE_LOCKS_MAX + 10 }, (_key, at) => `k${at}`);
+  await lockAll(holder, [...many, "a", "b", "c"]);
+  table.guard(guardian, { points: ["a", "b", "c"], covers: undefined });
+
+  const waits = [guardian.lock("a"), other.lock("b"), holder.lock("c")];
+
+  expect(["a", "b", "c"].map((key) => table.holderOf(key)?.id)).toEqual(["T1", "T1", "T1"]);
+  expect([table.isWaiting(holder), table.waitCount]).toEqual([false, 2]);
+  holder.end();
+  expect([await waits[0], table.isWaiting(other)]).toEqual(["held", true]);
+  guardian.end();
+  expect(await Promise.all(waits)).toEqual(["held", "held", "held"]);
 });
 
 test("sets and single locks exclude each other, and every deadlock among them is found", async () => {

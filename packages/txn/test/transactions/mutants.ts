@@ -180,10 +180,18 @@ export const mutants = [
     shows: /lost wake-up|deadlock/,
   },
   {
+    id: "txn.guard-takes-set",
+    breaks: "a guard takes a key from a large write that has locked it",
+    file: "packages/txn/src/isolation/lock-table.ts",
+    find: "set.isHeld = true;",
+    replace: "",
+    tests: { "packages/txn/test/isolation/lock-table.test.ts": "a later guard takes none" },
+  },
+  {
     id: "txn.overtake-set",
     breaks: "a later writer gets a key of a large write",
     file: "packages/txn/src/isolation/lock-table.ts",
-    find: "noteWait(set, this.#ask({ ...set.request, key }));",
+    find: "this.#enter(set, key);",
     replace: "",
     tests: {
       "packages/txn/test/isolation/lock-table.test.ts": "sets and single locks exclude each other",
