@@ -119,9 +119,14 @@ export function endEntry(
     writer.bytes(idKey.subarray(0, ID_BYTES_MAX));
     writer.bytes(digestOf(idKey));
   }
-  const value = new Uint8Array(1 + idKey.length);
-  value[0] = flags | FLAG_ID_IN_VALUE;
-  value.set(idKey, 1);
+  return valueWithId(idKey, 0, idKey.length, covers);
+}
+
+/** The value of an entry whose key lacks the id key, which is the range [from, to) of `bytes`. */
+function valueWithId(bytes: Uint8Array, from: number, to: number, covers: boolean): Uint8Array {
+  const value = new Uint8Array(1 + to - from);
+  value[0] = (covers ? FLAG_COVERS : 0) | FLAG_ID_IN_VALUE;
+  copyBytes(value, 1, bytes, from, to - from);
   return value;
 }
 
@@ -134,8 +139,8 @@ export function endEntryOfRow(
 ): Uint8Array {
   const from = keyFrom + SPACE_BYTES;
   const length = keyTo - from;
-  if (index.isUnique || length > ID_BYTES_MAX)
-    return endEntry(writer, index, key.subarray(from, keyTo), covers);
+  if (index.isUnique) return valueWithId(key, from, keyTo, covers);
+  if (length > ID_BYTES_MAX) return endEntry(writer, index, key.subarray(from, keyTo), covers);
   const at = writer.claim(length);
   copyBytes(writer.buffer, at, key, from, length);
   return SHORT_VALUES[2 * length + (covers ? FLAG_COVERS : 0)]!;

@@ -82,6 +82,22 @@ export const mutants = [
     tests: { [BUILDER]: "a unique build fails for a twin that is inserted" },
   },
   {
+    id: "indexes.build-misses-batch-in-flight",
+    breaks: "a unique build overwrites the last key of its batch in flight",
+    file: "packages/query/src/engine/background/sorted-pass.ts",
+    find: "!repeatsKey && ",
+    replace: "",
+    tests: { [BUILDER]: "a unique build fails for a duplicate in" },
+  },
+  {
+    id: "indexes.build-ends-before-its-batch",
+    breaks: "a pass records its progress although its last batch fails",
+    file: "packages/query/src/engine/background/sorted-pass.ts",
+    find: "await this.#awaitPrevious();\n    return true;",
+    replace: "return true;",
+    tests: { [BUILDER]: "a pass is repeated if its last" },
+  },
+  {
     id: "indexes.twin-leaves-unnoticed",
     breaks: "a unique build indexes the old key of a document that a transaction has moved",
     file: "packages/query/src/indexes/index-changes.ts",

@@ -498,10 +498,11 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Whether no transaction is open or prepared, no key is locked, and no write is in doubt.
+   * Whether no transaction is open or prepared, no key is locked, and no write is in doubt. Call it
+   * while you have a `watch`. Batches of `writeWhileIdle` may still be in flight.
    */
   get isIdle(): boolean {
-    this.#pipeline.lockBlindWrites();
+    assert(this.#watches.size > 0, "a watch keeps other writes from skipping their locks");
     const hasTransactions = this.#open.size + (this.#prepared?.count ?? 0) > 0;
     return !hasTransactions && this.#locks.isEmpty && !this.isInDoubt;
   }

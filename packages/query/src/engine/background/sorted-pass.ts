@@ -17,8 +17,10 @@
  *    and then looks for these keys in the index. It leaves out the document of a key that is locked
  *    by somebody else, that the index has with another value, or that precedes it in the batch.
  *    While nobody else writes, the batch needs no locks, which would double the time of a build.
- * 5. Progress is recorded at the end. After a crash the pass is repeated. Writers have kept the
- *    entries that it has left right.
+ * 5. A batch without locks is proposed while the one before is still in flight, so the pass does not
+ *    wait for each sync. A search of the index may miss that batch, whose keys are all lower.
+ * 6. Progress is recorded once all batches have committed. After a crash the pass is repeated.
+ *    Writers have kept the entries that it has left right.
  */
 import { ByteWriter, compareBytes, compareRanges } from "@kvs/codec/internal";
 import { assert, isKvsError } from "@kvs/env/internal";
@@ -82,6 +84,10 @@ export class SortedPass {
   #isAtEnd = false;
   /** Whether a document that is left out will probably fail the build, so it is redone at once. */
   #expectsFailure = false;
+  /** The commit of the latest batch without locks, until it is awaited. */
+  #inFlight: Promise<unknown> | undefined;
+  /** The last key of the previous batch of a unique index. */
+  #lastKey: Uint8Array = NOTHING;
 
   private constructor(options: SortedPassOptions) {
     this.#options = options;
@@ -100,6 +106,7 @@ export class SortedPass {
       if (!(yield* pass.#read()) || !(yield* pass.#write())) return "failed";
       return yield* pass.#finish();
     } finally {
+      await pass.#awaitPrevious().catch(() => undefined); // only a failed pass has a batch in flight
       pass.#doubtful.close();
       pass.#run?.release();
       await pass.#spilled?.close();
@@ -180,7 +187,16 @@ export class SortedPass {
       if (this.#expectsFailure) yield* this.#redo();
       yield;
     }
+    await this.#awaitPrevious();
     return true;
+  }
+
+  /** Rule 5. Waits for the batch in flight. `next` is the commit that takes its place. */
+  async #awaitPrevious(next?: Promise<unknown>): Promise<void> {
+    const previous = this.#inFlight;
+    next?.catch(() => undefined); // the next call reports its error
+    this.#inFlight = next;
+    await previous;
   }
 
   /** Rule 3. */
@@ -193,11 +209,12 @@ export class SortedPass {
       if (!catalog.isCurrent || !this.#doubtful.tryCatchUp()) continue;
       const bounds = this.#select(piece);
       if (bounds.length === 0) return true;
-      await this.#options.rows.transactions.writeUnlocked((writer) => {
+      const commit = this.#options.rows.transactions.writeUnlocked((writer) => {
         assert(catalog.isCurrent, "an unlocked batch follows the current catalog");
         assert(!this.#doubtful.isLost, "an unlocked batch knows which documents have changed");
         encodePuts(writer, piece.bytes, bounds);
       });
+      await this.#awaitPrevious(commit);
       return true;
     }
   }
@@ -206,8 +223,13 @@ export class SortedPass {
   async #writeUnique(piece: SortedEntries): Promise<boolean> {
     const { rows } = this.#options;
     await rows.budget.wait();
-    if (await this.#tryWriteWhileIdle(piece)) return true;
     const { bytes } = piece;
+    const repeatsKey = compareBytes(putAt(bytes, piece.bounds, 0).key, this.#lastKey) === 0;
+    this.#lastKey = bytes.slice(piece.bounds.at(-3), piece.bounds.at(-2));
+    if (!repeatsKey && (await this.#tryWriteWhileIdle(piece))) return true;
+    // The batch in flight may have that key, or its publication may have spoiled the first try.
+    await this.#awaitPrevious();
+    if (await this.#tryWriteWhileIdle(piece)) return true;
     const bounds = this.#select(piece);
     const free: number[] = [];
     const keys: Uint8Array[] = [];
@@ -247,12 +269,13 @@ export class SortedPass {
     if (absent.length === 0) return true;
     const writer = new ByteWriter();
     encodePuts(writer, piece.bytes, absent);
-    await transactions.writeWhileIdle(writer.view());
+    await this.#awaitPrevious(transactions.writeWhileIdle(writer.view()));
     return true;
   }
 
   /** The bounds of the entries that rule 2 admits, each key once. */
-  #select({ bytes, bounds }: SortedEntries): number[] {
+  #select({ bytes, bounds }: SortedEntries): readonly number[] {
+    if (this.#doubtful.isEmpty && !hasEqualKeys(bytes, bounds)) return bounds;
     const kept: number[] = [];
     for (let at = 0; at < bounds.length; at += 3) {
       if (!this.#doubtful.isEmpty && this.#skips(putAt(bytes, bounds, at))) continue;
@@ -273,7 +296,7 @@ export class SortedPass {
   }
 
   /** The bounds of the entries whose keys the index lacks. The given keys ascend. */
-  async #withoutStored(bytes: Uint8Array, bounds: readonly number[]): Promise<number[]> {
+  async #withoutStored(bytes: Uint8Array, bounds: readonly number[]): Promise<readonly number[]> {
     const { rows } = this.#options;
     const absent: number[] = [];
     const row = new RowBytes();
@@ -299,7 +322,7 @@ export class SortedPass {
       if (count < SEARCH_ENTRIES) break;
       await rows.budget.wait();
     }
-    return absent.concat(bounds.slice(next));
+    return next === 0 ? bounds : absent.concat(bounds.slice(next));
   }
 
   #skips(entry: IndexEntry): boolean {
@@ -359,6 +382,19 @@ export class SortedPass {
     };
     await this.#options.rows.write([], evaluate, undefined, UNORDERED);
   }
+}
+
+/** Whether two neighbors have the same key. Sorted keys begin alike, so it compares from the end. */
+function hasEqualKeys(bytes: Uint8Array, bounds: readonly number[]): boolean {
+  for (let at = 3; at < bounds.length; at += 3) {
+    const from = bounds[at]!;
+    const before = bounds[at - 3]!;
+    let length = bounds[at + 1]! - from;
+    if (length !== bounds[at - 2]! - before) continue;
+    while (length > 0 && bytes[from + length - 1] === bytes[before + length - 1]) length--;
+    if (length === 0) return true;
+  }
+  return false;
 }
 
 interface Put extends IndexEntry {

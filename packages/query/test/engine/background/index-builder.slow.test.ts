@@ -499,17 +499,17 @@ test.each<[string, (opened: Opened) => Promise<unknown>]>([
 ])("%s in the middle of a pass closes the temporary file", (_, end) =>
   withShortSlices(async (opened) => {
     const { things, store, environment } = opened;
-    await fillShuffled(things, 90);
+    await fillShuffled(things, 700); // the third pass has the batches 6 to 36
     const creating = vi.spyOn(store, "temporaryFile");
     const batches = recordEntries(opened);
     things.createIndex("u").catch(() => undefined);
-    while (batches.length < 2) await sleep(environment.clock, 1);
-    const closing = vi.spyOn(await creating.mock.results[0]!.value, "close");
+    while (batches.length < 6) await sleep(environment.clock, 1);
+    const closing = vi.spyOn(await creating.mock.results[1]!.value, "close");
 
     await end(opened);
     await sleep(environment.clock, 100);
 
-    expect(batches.length).toBeLessThan(5);
+    expect(batches.length).toBeLessThan(15);
     expect(closing).toHaveBeenCalledOnce();
   }),
 );
@@ -644,6 +644,43 @@ test.each([
       expect([await building, ended]).toEqual([ofBuild, ofTransaction]);
       await expectIndexesWhole(store);
     }),
+);
+
+const BATCH_WRITES = [
+  { method: "writeUnlocked", unique: false },
+  { method: "writeWhileIdle", unique: true },
+] as const;
+
+test.each(BATCH_WRITES)("a build keeps two batches in flight with $method", ({ method, unique }) =>
+  withShortSlices(async ({ things, engine: { transactions }, store }) => {
+    await fill(things, 90);
+    const write = transactions[method].bind(transactions);
+    const inFlight: number[] = [];
+    let count = 0;
+    vi.spyOn(transactions, method).mockImplementation((batch: unknown) => {
+      inFlight.push(++count);
+      return write(batch as never).finally(() => count--);
+    });
+
+    await things.createIndex("u", { unique });
+
+    expect([inFlight.length, Math.max(...inFlight)]).toEqual([5, 2]);
+    await expectIndexesWhole(store);
+  }),
+);
+
+test.each(BATCH_WRITES)("a pass is repeated if its last $method fails late", ({ method, unique }) =>
+  withThings(newStorage(), async ({ things, engine: { transactions }, store, environment }) => {
+    await fill(things, 10);
+    vi.spyOn(transactions, method).mockImplementationOnce(async () => {
+      await sleep(environment.clock, 100);
+      throw new KvsError("TXN_OVERLOADED", "busy", { retryable: true, outcome: "none" });
+    });
+
+    await things.createIndex("u", { unique });
+
+    await expectIndexesWhole(store);
+  }),
 );
 
 function outcomeOf(work: Promise<unknown>): Promise<string> {
