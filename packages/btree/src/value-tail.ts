@@ -9,7 +9,7 @@ import { BODY_BYTES, ENTRY_BYTES, LEAF_REST_OFFSET } from "./tree-page.ts";
  *   value   │ 4,032 │ 4,032 │ … │ inline, 0 to 1,000 │ piece, up to 1,987 │
  *             overflow pages      in the leaf          in a shared page (shared-pages.ts)
  *
- * If the tail is long enough, its piece is exactly a half or a third of a shared page. Shared pages
+ * If the tail is long enough, its piece takes a half or a third of a shared page. Shared pages
  * therefore fill up whatever the values' lengths are, and a new piece fits in the space of a freed
  * one.
  *
@@ -32,6 +32,11 @@ export const THIRD_PIECE_BYTES: number = Math.floor(BODY_BYTES / 3) - PIECE_OVER
 export const HALF_PIECE_BYTES: number = Math.floor(BODY_BYTES / 2) - PIECE_OVERHEAD_BYTES;
 /** The most bytes of a tail in a cell. A tail that would need more fills nearly three quarters of a page of its own. */
 const INLINE_TAIL_BYTES_MAX = 1000;
+/**
+ * The most bytes in a cell beside a piece of a third. Random inserts fill leaves to two thirds, so
+ * more would take as much space as a piece of a half, and would make the tree several times larger.
+ */
+const BESIDE_THIRD_BYTES_MAX = 450;
 
 /**
  * Divides a tail between the cell and a piece.
@@ -45,6 +50,7 @@ export function pieceBytesOf(tailBytes: number, cellRoom: number): number | unde
   if (tailBytes >= HALF_PIECE_BYTES) {
     return tailBytes - HALF_PIECE_BYTES <= inlineMax ? HALF_PIECE_BYTES : undefined;
   }
-  const isThird = tailBytes >= THIRD_PIECE_BYTES && tailBytes - THIRD_PIECE_BYTES <= inlineMax;
+  const besideBytes = tailBytes - THIRD_PIECE_BYTES;
+  const isThird = besideBytes >= 0 && besideBytes <= Math.min(inlineMax, BESIDE_THIRD_BYTES_MAX);
   return isThird ? THIRD_PIECE_BYTES : tailBytes;
 }

@@ -12,7 +12,7 @@ const OLD_PAGES = { hooks: { newStoreFormat: 1 } };
 const VACUUM_MS = 200;
 
 /** Tails on both sides of each length at which their layout changes. */
-const TAILS = [0, 1, 1000, 1001, 1319, 1320, 1986, 1987, 1988, 2987, 2988, 4031];
+const TAILS = [0, 1, 1000, 1001, 1319, 1320, 1769, 1770, 1986, 1987, 1988, 2987, 2988, 4031];
 const LENGTHS = [0, 1, 7, 8]
   .flatMap((pages) => TAILS.map((tail) => pages * 4032 + tail))
   .filter((length) => length > 1300);
@@ -93,6 +93,21 @@ test.each([200, 450, 600, 800, 1000, 1200, 1280, 1400, 2100, 2800, 2988, 4100, 5
     );
   },
 );
+
+test("random puts of values that nearly fill half a page take at most 1.15 times their length", async () => {
+  const random = createRandom(1);
+  const keys = Array.from({ length: 300 }, () => keyOf(random.below(1e9)));
+  const rows = rowsOf(repeated(1950, 300), (at) => keys[at]!);
+  await withStore(
+    newStorage(),
+    async (store) => {
+      await putAll(store, rows);
+
+      expect(store.stats().dataBytes / (300 * 1950)).toBeLessThanOrEqual(1.15);
+    },
+    { store: STORE },
+  );
+});
 
 test("new values take the room of the replaced ones, so random overwrites do not grow the store", async () => {
   const random = createRandom(1);

@@ -31,7 +31,7 @@ const CELL_HEADER_BYTES = 9;
 /** A value's share of an overflow page. */
 const OVERFLOW_PAGE_BYTES = 4032;
 /** Lengths at which a value's tail is divided differently between its cell and a shared page. */
-const TAIL_EDGES: readonly number[] = [1987, 2987, 4032 + 1000, 4032 + 1319];
+const TAIL_EDGES: readonly number[] = [1769, 1987, 2987, 4032 + 1000, 4032 + 1319];
 
 /** Lengths at which values change their form, for keys of this length, each with its neighbours. */
 export function boundaryLengths(keyBytes: number): number[] {
