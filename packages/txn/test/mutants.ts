@@ -227,11 +227,33 @@ export const mutants = [
     id: "txn.spares-on-a-tight-disk",
     breaks: "a busy log keeps its segments where pages need the space",
     file: "packages/txn/src/recovery/checkpoint.ts",
-    find: "freeBytes >= SPARES_FREE_FACTOR * count * segmentBytes",
-    replace: "freeBytes >= 0",
+    find: "Math.floor((await this.#freeBytes()) / SPARES_FREE_FACTOR / segmentBytes)",
+    replace: "Infinity",
     tests: {
       "packages/txn/test/recovery/checkpoint-schedule.slow.test.ts":
         "a busy log reuses all its segments",
+    },
+  },
+  {
+    id: "txn.long-log-on-a-tight-disk",
+    breaks: "page images lengthen the log where pages need the space",
+    file: "packages/txn/src/recovery/checkpoint-distance.ts",
+    find: "(await freeBytes()) * FREE_SHARE",
+    replace: "Infinity",
+    tests: {
+      "packages/txn/test/recovery/checkpoint-schedule.slow.test.ts":
+        "the distance between checkpoints is limited by",
+    },
+  },
+  {
+    id: "txn.images-counted-forever",
+    breaks: "the images before a checkpoint postpone all later checkpoints",
+    file: "packages/txn/src/recovery/checkpoint.ts",
+    find: "this.#beginImageCount = imageCount;",
+    replace: "",
+    tests: {
+      "packages/txn/test/recovery/checkpoint-schedule.slow.test.ts":
+        "the distance between checkpoints is limited by",
     },
   },
   {

@@ -26,7 +26,7 @@ import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./membership/roster.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
-/** The default limit equals what the store's own log holds between two checkpoints. */
+/** The default limit equals what the store's own log usually holds between two checkpoints. */
 const LOG_BYTES_MAX_DEFAULT: number = 256 << 20;
 /** The share of `logBytesMax` that is kept when the log is truncated for its length. */
 const KEPT_SHARE = 1 / 4;

@@ -81,6 +81,8 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   readonly counts: RowCounts = new RowCounts();
   /** LSN of the latest checkpoint that has begun. */
   checkpointLsn = 0;
+  /** How many pages were logged whole only because a checkpoint had begun since their last change. */
+  imageCount = 0;
   /** LSN of the latest record that freed pages. Their cached changes never reach the disk. */
   freedLsn = 0;
   readonly #pager: Pager;
@@ -284,9 +286,12 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     const view = this.#view;
     this.#pager.point(frame, view);
     this.#pageOps.apply(view, this.ops.buffer, this.#opStart);
-    if (this.#images.includes(frame) || this.#needsImage(view)) {
+    const hasImage = this.#images.includes(frame);
+    if (hasImage || this.#needsImage(view)) {
       this.ops.truncate(this.#opStart); // the image will include this change
-      this.image(frame);
+      if (hasImage) return;
+      this.#images.push(frame);
+      this.imageCount++;
     } else {
       this.#opStart = this.ops.position;
       this.#changed.push(frame); // a duplicate costs less than searching for it

@@ -9,12 +9,13 @@ import {
 } from "@kvs/env/internal";
 import { PAGE_BYTES, type PageFileHeader, type PageId, type Pager, toPageLsn } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
-import { ensureLastLog, preferredSegmentBytes } from "../log/space-reservation.ts";
+import { ensureLastLog, keptLogBytes, preferredSegmentBytes } from "../log/space-reservation.ts";
 import {
   RECORD_BEGIN_CHECKPOINT,
   RECORD_END_CHECKPOINT,
   writeBeginCheckpoint,
 } from "../log/engine-record.ts";
+import { CheckpointDistance } from "./checkpoint-distance.ts";
 import { type LogHolds } from "../log/log-holds.ts";
 import { type Forest } from "../trees/forest.ts";
 import { type History } from "../trees/history.ts";
@@ -30,8 +31,10 @@ const URGENT_COUNTS_BYTES_MAX: number = 8 << 10;
 /** Pages from one sync to the next: 8 MiB. A write of the log may wait for as long as the disk takes for them. */
 const SYNC_PAGES = 2048;
 /** Spare segments of the log: each is an open file, and is searched after a crash. */
-const SPARES_MAX = 8;
-/** They are kept only where so many times their size is free: else pages may need the space. */
+const SPARES_MAX = 12;
+/** Every log keeps so many, because it prepares segments before it needs them. */
+const SPARES_AHEAD = 2;
+/** More are kept only as far as so many times their size is free: else pages may need the space. */
 const SPARES_FREE_FACTOR = 4;
 
 export interface CheckpointerDependencies {
@@ -47,7 +50,9 @@ export interface CheckpointerDependencies {
   readonly history?: History;
   readonly options: {
     readonly path: string;
+    readonly memoryBytes: number;
     readonly checkpointLogBytes: number;
+    readonly isCheckpointDistanceFixed: boolean;
     readonly segmentBytes: number;
   };
   /** What the page file's header says now; replaced by each checkpoint. */
@@ -75,7 +80,10 @@ export class Checkpointer {
   readonly #deps: CheckpointerDependencies;
   readonly #mutex = new Mutex();
   readonly #writer = new ByteWriter();
+  readonly #distance: CheckpointDistance;
   #beginLsn: number;
+  /** `MiniTransaction.imageCount` at `#beginLsn`. */
+  #beginImageCount = 0;
   #neededFrom = 0;
   #count = 0;
   /** The next header has it at least. */
@@ -87,6 +95,7 @@ export class Checkpointer {
 
   constructor(deps: CheckpointerDependencies) {
     this.#deps = deps;
+    this.#distance = new CheckpointDistance(deps.environment, deps.options);
     this.#beginLsn = Math.max(deps.header.checkpointLsn, deps.wal.stats().headPosition);
     deps.mini.counts.mayLog = this.format >= FORMAT_25;
   }
@@ -101,9 +110,15 @@ export class Checkpointer {
     return this.#deps.wal.endLsn - this.#beginLsn;
   }
 
-  /** Whether that is so much that a checkpoint is due. */
+  /** How far that is beyond the point at which a checkpoint is due. Negative before that point. */
+  get overdueBytes(): number {
+    const imageCount = this.#deps.mini.imageCount - this.#beginImageCount;
+    return this.logBytes - this.#distance.bytesFor(imageCount);
+  }
+
+  /** Whether a checkpoint is due. */
   get isLogLong(): boolean {
-    return this.logBytes > this.#deps.options.checkpointLogBytes;
+    return this.overdueBytes > 0;
   }
 
   /** Whether a checkpoint now would set segments of the log free: none that a copy or an archive needs. */
@@ -187,9 +202,10 @@ export class Checkpointer {
   async #make(isClean: boolean): Promise<void> {
     const { environment, pager, wal, guard, mini, publisher, forest } = this.#deps;
     guard.requireSound();
-    const { isLogLong } = this;
+    const { logBytes } = this;
     const storesCounts = await this.#reserveLog();
     const { beginLsn, beginStart, keepFrom, regionCount } = this.#begin(storesCounts);
+    const { imageCount } = mini;
     const { publishedTs } = publisher; // the log that would tell of it goes, and `durableTs` may lag behind it
     const history = this.#deps.history?.toHeader(); // of the same moment, so its base is a commit that survives
     await wal.sync(beginLsn);
@@ -215,13 +231,16 @@ export class Checkpointer {
     mini.counts.mayLog = this.format >= FORMAT_25;
     if (history !== undefined) this.#deps.history!.noteDurable(history);
     this.#beginLsn = beginLsn;
+    this.#beginImageCount = imageCount;
     this.#neededFrom = keepFrom;
     this.#writer.reset();
     this.#writer.u64(beginLsn);
     wal.append(RECORD_END_CHECKPOINT, this.#writer.view());
-    const { holds } = this.#deps;
-    const spares = isLogLong && !isClean ? await this.#sparesForNextRound() : undefined;
-    if (wal.stats().segmentBytes < this.#deps.options.segmentBytes) await this.#preferSegments();
+    const { holds, options } = this.#deps;
+    const isBusy = logBytes > options.checkpointLogBytes && !isClean;
+    const spares = isBusy ? await this.#sparesFor(logBytes) : undefined;
+    await this.#distance.limit(this.#dataBytes, () => this.#freeBytes());
+    if (wal.stats().segmentBytes < options.segmentBytes) await this.#preferSegments();
     this.beforeTruncation?.();
     await wal.truncateBefore(keepFrom, spares);
     this.#count++;
@@ -233,20 +252,24 @@ export class Checkpointer {
    * The segments that a busy log fills until its next checkpoint. With fewer spare ones it would remove files only to
    * make them again, and a new one is written twice: first with zeros. `undefined`: as few as usual.
    */
-  async #sparesForNextRound(): Promise<number | undefined> {
-    const { wal, options } = this.#deps;
-    const { segmentBytes } = wal.stats();
-    const count = Math.min(Math.ceil(options.checkpointLogBytes / segmentBytes) + 1, SPARES_MAX);
-    const freeBytes = await this.#freeBytes();
-    return freeBytes >= SPARES_FREE_FACTOR * count * segmentBytes ? count : undefined;
+  async #sparesFor(logBytes: number): Promise<number | undefined> {
+    const { segmentBytes } = this.#deps.wal.stats();
+    const affordable = Math.floor((await this.#freeBytes()) / SPARES_FREE_FACTOR / segmentBytes);
+    const wanted = Math.ceil((logBytes + keptLogBytes(segmentBytes)) / segmentBytes) + SPARES_AHEAD;
+    const count = Math.min(wanted, affordable, SPARES_MAX);
+    return count > SPARES_AHEAD ? count : undefined;
+  }
+
+  get #dataBytes(): number {
+    const { pager } = this.#deps;
+    return (pager.pageCount - pager.space.freePages) * PAGE_BYTES;
   }
 
   /** Lets the log's segments grow with the data, unless the disk is so full that the log has to reuse those that it has. */
   async #preferSegments(): Promise<void> {
-    const { pager, wal } = this.#deps;
-    const dataBytes = (pager.pageCount - pager.space.freePages) * PAGE_BYTES;
+    const { wal } = this.#deps;
     const affordableBytes = (await this.#freeBytes()) / SPARES_FREE_FACTOR;
-    wal.preferSegments(Math.min(preferredSegmentBytes(dataBytes), affordableBytes));
+    wal.preferSegments(Math.min(preferredSegmentBytes(this.#dataBytes), affordableBytes));
   }
 
   /** 0 if it is not known. */
@@ -307,10 +330,10 @@ export class Checkpointer {
 
 /** Log that a checkpoint itself writes: with no more than that there is nothing to do. */
 const IDLE_LOG_BYTES = 256;
-/** Writers are slowed down from this many times the bound on, */
-const SLOW_FROM = 1.5;
-/** a little more with each byte, until at so many times the bound */
-const SLOWEST_AT = 3;
+/** Writers are slowed down once a checkpoint is overdue by this many times `logBytes`, */
+const SLOW_FROM = 0.5;
+/** a little more with each byte, until at this many times */
+const SLOWEST_AT = 2;
 /** each batch waits this long. */
 const DELAY_MS_MAX = 50;
 /** The pause after a failed checkpoint. */
@@ -319,7 +342,7 @@ const RETRY = { firstMs: 1000, maxMs: 60_000 };
 export interface CheckpointScheduleDependencies {
   readonly environment: Environment;
   readonly checkpointer: Checkpointer;
-  /** Log bytes after which a checkpoint begins. */
+  /** The shortest distance between two checkpoints that the log starts. */
   readonly logBytes: number;
   /** Time after which one begins, if anything was written. */
   readonly intervalMs: number;
@@ -342,9 +365,10 @@ export class CheckpointSchedule {
     this.#deps = deps;
   }
 
-  /** Begins to count the time. */
+  /** Begins to count the time, or begins again. */
   start(): void {
     const { environment, checkpointer, intervalMs } = this.#deps;
+    this.#timer?.cancel();
     this.#timer = scheduleUpkeep(environment.clock, intervalMs, () => {
       if (checkpointer.logBytes > IDLE_LOG_BYTES) this.#begin();
       if (!this.#isStopped) this.start();
@@ -354,7 +378,10 @@ export class CheckpointSchedule {
   /** Looks whether the log has become long enough. */
   noteLog(): void {
     const { environment, checkpointer } = this.#deps;
-    if (checkpointer.isLogLong && environment.clock.monotonicMs() >= this.#retryAtMs) this.#begin();
+    if (!checkpointer.isLogLong || this.#isRunning || this.#isStopped) return;
+    if (environment.clock.monotonicMs() < this.#retryAtMs) return;
+    this.#begin();
+    this.start(); // or the timer would soon make another one, and all images would be logged again
   }
 
   /**
@@ -362,7 +389,7 @@ export class CheckpointSchedule {
    * gently, so that writers come down to the disk's pace without ever standing still.
    */
   get delayMs(): number {
-    const times = this.#deps.checkpointer.logBytes / this.#deps.logBytes;
+    const times = this.#deps.checkpointer.overdueBytes / this.#deps.logBytes;
     if (times <= SLOW_FROM) return 0;
     return DELAY_MS_MAX * Math.min(1, (times - SLOW_FROM) / (SLOWEST_AT - SLOW_FROM));
   }

@@ -93,3 +93,8 @@ export class RedoWindow {
     return this.#sourceWords;
   }
 }
+
+/** Estimates the log that redo can hold in the page cache and one window, while a process starts. */
+export function redoCapacityBytes({ memory }: Environment, cacheBytes: number): number {
+  return OWN_BYTES + cacheBytes + (memory?.limitBytes ?? 0) * REQUESTS_SHARE;
+}

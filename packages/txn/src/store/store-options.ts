@@ -13,7 +13,7 @@ import { refuseInitialFormat } from "../base/store-format.ts";
 
 /** Page cache unless told: half of what a node of 512 MB has for pages. */
 const MEMORY_BYTES_DEFAULT: number = 128 << 20;
-/** Log after which a checkpoint begins by itself: recovery reads it in about two seconds. */
+/** The shortest log that starts a checkpoint: recovery reads it in about two seconds. */
 const CHECKPOINT_LOG_BYTES_DEFAULT: number = 256 << 20;
 /** Time after which a checkpoint begins by itself, if anything was written. */
 const CHECKPOINT_INTERVAL_MS_DEFAULT = 60_000;
@@ -43,7 +43,10 @@ export interface StoreOptions {
    * Default: 64 MiB.
    */
   readonly segmentBytes?: number;
-  /** Starts a checkpoint after this many bytes have been written to the log. Default: 256 MiB. */
+  /**
+   * Starts a checkpoint after this many bytes have been written to the log. Default: 256 MiB, and
+   * up to 512 MiB while writes are scattered over a large store, if memory and disk allow it.
+   */
   readonly checkpointLogBytes?: number;
   /** Starts a checkpoint after this many milliseconds, if anything was written. Default: 60,000. */
   readonly checkpointIntervalMs?: number;
@@ -153,7 +156,7 @@ type Switches =
   | "historyBytes";
 
 export type ResolvedStoreOptions = Required<Omit<StoreOptions, Switches>> &
-  Pick<StoreOptions, Switches>;
+  Pick<StoreOptions, Switches> & { readonly isCheckpointDistanceFixed: boolean };
 
 /** Fills in the defaults and checks the ranges. */
 export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions {
@@ -172,6 +175,7 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     onProgress: () => undefined,
     onFailure: () => undefined,
     ...options,
+    isCheckpointDistanceFixed: options.checkpointLogBytes !== undefined,
   };
   if (!(resolved.memoryBytes >= 4 * 4096))
     throw badArgument("memoryBytes", "a number of at least 16384", resolved.memoryBytes);

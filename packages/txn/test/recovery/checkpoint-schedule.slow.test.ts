@@ -1,4 +1,4 @@
-import { type TraceFields, noTrace, sleep } from "@kvs/env/internal";
+import { type TraceFields, createRandom, noTrace, sleep } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test } from "vitest";
 
@@ -19,6 +19,26 @@ test("a checkpoint begins by itself after so much time, if anything was written"
       await sleep(clock, 3500);
     },
     { store: { checkpointIntervalMs: 1000 } },
+  );
+});
+
+test("the time between checkpoints counts from the latest one that the log has started", async () => {
+  await withStore(
+    newStorage(),
+    async (store, { clock }) => {
+      const { checkpointCount } = store.stats();
+      await sleep(clock, 900);
+      await store.batch([put("long", "v".repeat(30_000))]);
+      await store.batch([put("short", "v".repeat(500))]);
+      await sleep(clock, 50);
+      await store.batch([put("short", "w".repeat(500))]);
+
+      await sleep(clock, 850);
+      expect(store.stats().checkpointCount).toBe(checkpointCount + 1);
+      await sleep(clock, 200);
+      expect(store.stats().checkpointCount).toBe(checkpointCount + 2);
+    },
+    { store: { checkpointIntervalMs: 1000, checkpointLogBytes: 20_000 } },
   );
 });
 
@@ -69,6 +89,62 @@ test("a busy log reuses all its segments if the disk has room, and gives them ba
   expect(roomy.madeLater).toBeLessThanOrEqual(1);
   expect(tight.madeLater).toBeGreaterThan(3);
   expect(roomy.filesLeft).toBeLessThanOrEqual(3);
+});
+
+const DISTANCE_BYTES: number = 128 << 10;
+const keyOf = (number: number): string => `key ${String(number).padStart(6, "0")}`;
+
+/**
+ * Fills a store with rows of 300 bytes, and writes until eight checkpoints have ended. Returns its
+ * longest log in units of `checkpointLogBytes`, and the segments created in the last four rounds.
+ */
+async function longestLogOf({ rows = 4000, freeBytes = 2 ** 30, isRandom = true, isSet = false }) {
+  let createdCount = 0;
+  const onCall = ({ operation, path }: DiskCall): undefined => {
+    if (operation === "allocate" && path.endsWith("segment.new")) createdCount++;
+  };
+  const buggify = (site: string): boolean => !isSet && site === "txn.checkpoint-distance-grows";
+  const random = createRandom(1);
+  return withStore(
+    newStorage(),
+    async (store, { disk, clock }) => {
+      disk.space = () => Promise.resolve({ freeBytes, totalBytes: 2 ** 40 });
+      const value = "v".repeat(300);
+      await store.batch(Array.from({ length: rows }, (_, at) => put(keyOf(at), value)));
+      await store.checkpoint();
+      const firstCount = store.stats().checkpointCount;
+      let longestBytes = 0;
+      for (let at = rows; store.stats().checkpointCount < firstCount + 8; at++) {
+        const { logBytes, checkpointCount } = store.stats();
+        longestBytes = Math.max(longestBytes, logBytes);
+        if (checkpointCount < firstCount + 4) createdCount = 0;
+        await store.batch([put(keyOf(isRandom ? random.below(rows) : at), value)]);
+        await sleep(clock, 10);
+      }
+      return { distances: longestBytes / DISTANCE_BYTES, createdCount };
+    },
+    {
+      store: { checkpointLogBytes: DISTANCE_BYTES, segmentBytes: 64 << 10, memoryBytes: 4 << 20 },
+      world: { disk: { onCall }, hooks: { buggify } },
+    },
+  );
+}
+
+test("page images double the distance between checkpoints, and the longer log reuses its segments", async () => {
+  const { distances, createdCount } = await longestLogOf({});
+
+  expect(distances).toBeCloseTo(2, 0);
+  expect(createdCount).toBe(0);
+});
+
+test.each([
+  ["writes that need few images", { isRandom: false }, 1.25], // four images of 8 KiB each
+  ["a store of less than three distances", { rows: 800 }, 1],
+  ["a nearly full disk", { freeBytes: 8 * DISTANCE_BYTES }, 1],
+  ["a disk with some more space", { freeBytes: 12 * DISTANCE_BYTES }, 1.5],
+  ["an explicit `checkpointLogBytes`", { isSet: true }, 1],
+])("the distance between checkpoints is limited by %s", async (_, shape, distances) => {
+  expect(Math.abs((await longestLogOf(shape)).distances - distances)).toBeLessThan(0.2);
 });
 
 test("a checkpoint that fails is noted, and the timer tries again", async () => {
