@@ -1,11 +1,28 @@
+import { readU32 } from "@kvs/codec/internal";
 import { assert, isKvsError } from "@kvs/env/internal";
 import { NO_PAGE, PAGE_BYTES, type PageId, PageView, type Extent } from "@kvs/pager/internal";
 import { Fence, commonPrefix } from "./fence.ts";
+import {
+  type Orphan,
+  type OrphanList,
+  extentOfOrphan,
+  isOrphanList,
+  pageOfOrphan,
+  pieceBytesOfOrphan,
+  pieceIdOfOrphan,
+  readOrphanList,
+} from "./orphan-list.ts";
 import { OverflowReader, RunList } from "./overflow-reader.ts";
 import { readOverflow } from "./overflow-value.ts";
-import { type Position, checkPage, comparePositions, positionsOf } from "./page-check.ts";
+import {
+  type Position,
+  checkPage,
+  comparePositions,
+  positionAt,
+  positionsOf,
+} from "./page-check.ts";
 import { type PageReader } from "./page-writer.ts";
-import { isSharedPage } from "./shared-pages.ts";
+import { findPiece, isSharedPage } from "./shared-pages.ts";
 import {
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
@@ -22,7 +39,7 @@ import {
   usedBytes,
 } from "./tree-page.ts";
 import { type TreeState } from "./tree-state.ts";
-import { type ValueTail } from "./value-tail.ts";
+import { type PiecePlace } from "./value-tail.ts";
 
 /** Runs a synchronous function, and retries it after each page miss, like `Pager.attempt`. */
 export type Attempt = <Result>(body: () => Result) => Promise<Result>;
@@ -105,6 +122,8 @@ class TreeCheck {
   readonly #last = new Map<number, { readonly id: PageId; readonly next: PageId }>();
   /** The shared pages with pieces that no row has named so far: how many are left, and which were named. */
   readonly #sharedPages = new Map<PageId, { left: number; readonly named: number[] }>();
+  /** The orphan lists of each space, with their leaves. */
+  readonly #orphanLists = new Map<number, { readonly leaf: PageId; readonly list: OrphanList }[]>();
   #rows = 0;
   #leaves = 0;
   #levels = 0;
@@ -131,6 +150,7 @@ class TreeCheck {
       if (next !== NO_PAGE)
         this.#find("next", id, `the page is the last of its level, but links to page ${next}`);
     }
+    await this.#checkOrphans();
     for (const [id, { left }] of this.#sharedPages) {
       this.#find("value", id, `${left} value pieces in the page do not belong to any row`);
     }
@@ -276,6 +296,7 @@ class TreeCheck {
   async #checkValues(id: PageId, page: PageView): Promise<void> {
     for (let slot = 0; slot < entryCount(page); slot++) {
       const info = entryInfo(page, slot);
+      if (isOrphanList(page, slot)) this.#noteOrphanList(id, page, slot);
       if ((info & INFO_OVERFLOW) === 0) continue;
       const from = cellValueAt(page, slot);
       const value = readOverflow(page.u8, from, from + cellValueLength(page, slot));
@@ -296,8 +317,38 @@ class TreeCheck {
     }
   }
 
+  #noteOrphanList(leaf: PageId, page: PageView, slot: number): void {
+    const space = readU32(positionAt(page, slot).key, 0);
+    const lists = this.#orphanLists.get(space) ?? [];
+    this.#orphanLists.set(space, lists);
+    lists.push({ leaf, list: readOrphanList(page, slot) });
+  }
+
+  /** Only the last list of a space tells which orphans its lists still own. */
+  async #checkOrphans(): Promise<void> {
+    for (const lists of this.#orphanLists.values()) {
+      const { freedBelow } = lists.at(-1)!.list;
+      for (const { leaf, list } of lists) {
+        for (const orphan of list.orphans)
+          if (pageOfOrphan(orphan) >= freedBelow) await this.#reachOrphan(leaf, orphan);
+      }
+    }
+  }
+
+  async #reachOrphan(owner: PageId, orphan: Orphan): Promise<void> {
+    const extent = extentOfOrphan(orphan);
+    if (extent !== undefined) return this.#reachExtents(owner, [extent]);
+    const place = { page: pageOfOrphan(orphan), pieceId: pieceIdOfOrphan(orphan) };
+    await this.#reachPiece(owner, place);
+    const page = await this.#read(place.page);
+    if (page === undefined) return;
+    const slot = findPiece(page, place.pieceId);
+    if (slot < 0 || cellValueLength(page, slot) !== pieceBytesOfOrphan(orphan))
+      this.#find("value", owner, `an orphan list names a piece that page ${place.page} lacks`);
+  }
+
   /** Notes that a row names a piece. Reading the value shows whether the piece exists. */
-  async #reachPiece(owner: PageId, { page: id, pieceId }: ValueTail): Promise<void> {
+  async #reachPiece(owner: PageId, { page: id, pieceId }: PiecePlace): Promise<void> {
     const pieces = this.#sharedPages.get(id) ?? { left: 0, named: [] };
     if (pieces.named.length === 0) {
       if (this.#seen.has(id))

@@ -19,7 +19,7 @@ import {
   cellValueAt,
   cellValueLength,
 } from "./tree-page.ts";
-import { HALF_PIECE_BYTES, type ValueTail, pieceBytesOf } from "./value-tail.ts";
+import { HALF_PIECE_BYTES, type PiecePlace, type ValueTail, pieceBytesOf } from "./value-tail.ts";
 
 /**
  * The descriptor of a value that is too long for a leaf. The value is stored in the bodies of
@@ -203,7 +203,7 @@ function checkTail(value: OverflowValue, { page }: ValueTail): void {
 export function setPiecePlace(
   bytes: Uint8Array,
   from: number,
-  { page, pieceId }: Omit<ValueTail, "inline">,
+  { page, pieceId }: PiecePlace,
 ): void {
   const flagged = readU32(bytes, from);
   assert((flagged & TAIL_FLAG) !== 0, "a value with a piece has a tail");

@@ -7,11 +7,13 @@ import {
   type PageView,
   pageType,
 } from "@kvs/pager/internal";
+import { isOrphanList, readOrphanList } from "./orphan-list.ts";
 import { readOverflow } from "./overflow-value.ts";
 import {
   ENTRY_BYTES,
   HEAD_BYTES,
   INFO_LENGTH_MASK,
+  INFO_ORPHANS,
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
   INFO_VERSION,
@@ -40,7 +42,7 @@ import {
 } from "./tree-page.ts";
 
 /** The bits of an entry's info that mean something, by kind of page. */
-const LEAF_INFO = INFO_LENGTH_MASK | INFO_TOMBSTONE | INFO_OVERFLOW;
+const LEAF_INFO = INFO_LENGTH_MASK | INFO_TOMBSTONE | INFO_OVERFLOW | INFO_ORPHANS;
 const INTERIOR_INFO = INFO_LENGTH_MASK | INFO_VERSION;
 
 /**
@@ -180,12 +182,11 @@ function valueFaults(page: PageView): string[] {
     const info = entryInfo(page, slot);
     const from = cellValueAt(page, slot);
     const length = cellValueLength(page, slot);
-    if ((info & INFO_OVERFLOW) === 0) {
-      if ((info & INFO_TOMBSTONE) !== 0 && length > 0)
-        faults.push(`entry ${slot}: it is a tombstone, but has a value`);
-      continue;
-    }
+    if ((info & (INFO_OVERFLOW | INFO_TOMBSTONE)) === INFO_TOMBSTONE && length > 0)
+      faults.push(`entry ${slot}: it is a tombstone, but has a value`);
     try {
+      if (isOrphanList(page, slot)) readOrphanList(page, slot);
+      if ((info & INFO_OVERFLOW) === 0) continue;
       const value = readOverflow(page.u8, from, from + length);
       if (value.freedRuns > 0 && (info & INFO_TOMBSTONE) === 0) {
         faults.push(`entry ${slot}: its value is partly freed, but not marked as deleted`);

@@ -19,7 +19,7 @@ import {
 
 /** The contents of a row: the bytes of its value, or of the descriptor of a long value. */
 export interface RowValue {
-  /** 0, `INFO_TOMBSTONE` or `INFO_OVERFLOW`. */
+  /** 0, `INFO_TOMBSTONE`, `INFO_OVERFLOW` or `INFO_ORPHANS`. */
   readonly flags: number;
   readonly bytes: Uint8Array;
   readonly from: number;

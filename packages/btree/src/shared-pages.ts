@@ -22,6 +22,7 @@ import {
   HALF_PIECE_BYTES,
   PIECE_OVERHEAD_BYTES,
   THIRD_PIECE_BYTES,
+  type PiecePlace,
   type ValueTail,
 } from "./value-tail.ts";
 
@@ -35,7 +36,7 @@ const ROOMY_PAGES_MAX = 2048;
  * belongs to no tree. Each piece is a row with a key of one byte, so the ordinary page ops log and redo it.
  *
  * 1. Each piece is named by exactly one row. A piece is added, moved and removed in the mini-transaction that changes that
- *    row, so a crash or an undo cannot separate them.
+ *    row, so a crash or an undo cannot separate them. That row may be an orphan list.
  * 2. A shared page has at least one piece. It is freed with its last one.
  * 3. All pieces of a page belong to one tree.
  * 4. `TreeState.roomyPages` names only shared pages that are in use, with at least the room that it says. Only this class
@@ -54,7 +55,7 @@ export class SharedPages {
   #targetFrame: Frame | undefined = undefined;
   readonly #source = new PageView();
   #sourceFrame: Frame = 0;
-  #sourceSlot = 0;
+  #sourceSlots: readonly number[] = [];
   readonly #key: Uint8Array = new Uint8Array(1);
   readonly #probe = new Probe();
   #editor: PageEditor | undefined = undefined;
@@ -128,23 +129,31 @@ export class SharedPages {
    * @throws {PageMiss}; {KvsError} `BTREE_DAMAGED_VALUE`.
    */
   needPiece(tail: ValueTail): { readonly view: PageView; readonly slot: number } {
-    this.#sourceFrame = this.#writer.need(tail.page, this.#source);
-    this.#sourceSlot = requirePiece(this.#source, tail);
-    return { view: this.#source, slot: this.#sourceSlot };
+    this.needPieces(tail.page, [tail.pieceId]);
+    return { view: this.#source, slot: this.#sourceSlots[0]! };
   }
 
-  /** The piece's page, if the piece is its last. The caller must free it in the mini-transaction of `remove`. */
+  /** As `needPiece`, for several pieces of one page. Their ids must ascend. */
+  needPieces(page: PageId, pieceIds: readonly number[]): void {
+    this.#sourceFrame = this.#writer.need(page, this.#source);
+    this.#sourceSlots = pieceIds.map((pieceId) => requirePiece(this.#source, { page, pieceId }));
+  }
+
+  /** The pieces' page, if they are its last. The caller must free it in the mini-transaction of `remove`. */
   get freedPage(): Extent<PageId> | undefined {
-    return entryCount(this.#source) > 1 ? undefined : { first: pageIdOf(this.#source), count: 1 };
+    const hasOthers = entryCount(this.#source) > this.#sourceSlots.length;
+    return hasOthers ? undefined : { first: pageIdOf(this.#source), count: 1 };
   }
 
-  /** Removes the piece that `needPiece` found. */
+  /** Removes the pieces that `needPiece` or `needPieces` found. */
   remove(): void {
     const writer = this.#writer;
     const page = pageIdOf(this.#source);
     if (this.freedPage !== undefined) return this.roomyPages.forget(page);
-    writeRemove(writer.ops, page, this.#sourceSlot);
-    writer.apply(this.#sourceFrame);
+    for (const slot of this.#sourceSlots.toReversed()) {
+      writeRemove(writer.ops, page, slot);
+      writer.apply(this.#sourceFrame);
+    }
     this.roomyPages.note(page, freeBytes(this.#source));
   }
 
@@ -221,7 +230,7 @@ export function findPiece(page: PageView, pieceId: number): number {
 }
 
 /** The slot of a tail's piece in its page. @throws {KvsError} `BTREE_DAMAGED_VALUE` if it is not there. */
-export function requirePiece(page: PageView, tail: ValueTail): number {
+export function requirePiece(page: PageView, tail: PiecePlace): number {
   const slot = findPiece(page, tail.pieceId);
   if (slot >= 0) return slot;
   throw damagedValue(`page ${tail.page} has no piece ${tail.pieceId}`, { page: tail.page });

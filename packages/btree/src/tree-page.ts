@@ -21,9 +21,9 @@ import { PAGE_BYTES, PAGE_HEADER_BYTES, type PageId, type PageView } from "@kvs/
  *
  * An entry: head (4: the first four key bytes behind the prefix as one number, zero-padded),
  * cellOffset (2), info (2: bits 0–10 length of the key behind the prefix, bit 11 tombstone, bit 12
- * overflow, bit 13 has a version, 14–15 zero). The binary search runs over heads alone and looks
- * into cells only where heads are equal. Tombstone and overflow together: no reader can need the row,
- * and its pages are being given back (row-removal.ts).
+ * overflow, bit 13 has a version, bit 14 orphan list, 15 zero). The binary search runs over heads
+ * alone and looks into cells only where heads are equal. Tombstone and overflow together: no reader
+ * can need the row, and its pages are being given back (row-removal.ts).
  *
  * A leaf's cell: version (7, big-endian), valueLength (2), the key behind prefix and head, value. With
  * the overflow bit the value is a descriptor of pages (overflow-value.ts).
@@ -67,6 +67,7 @@ export const INFO_LENGTH_MASK = 0x7ff;
 export const INFO_TOMBSTONE = 0x800;
 export const INFO_OVERFLOW = 0x1000;
 export const INFO_VERSION = 0x2000;
+export const INFO_ORPHANS = 0x4000;
 
 /** The highest level: more than 2^32 pages of three children each can have. */
 export const LEVEL_MAX = 31;

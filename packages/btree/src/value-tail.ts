@@ -24,6 +24,8 @@ export interface ValueTail {
   readonly pieceId: number;
 }
 
+export type PiecePlace = Omit<ValueTail, "inline">;
+
 /** What a piece takes of its page beyond its own bytes. */
 export const PIECE_OVERHEAD_BYTES: number = ENTRY_BYTES + LEAF_REST_OFFSET;
 /** Three pieces of this length fill a shared page. */

@@ -95,7 +95,7 @@ test.each<[damage: string, page: () => PageView, change: Damage, fault: string]>
   ["the heap's start", leaf, u16(HEAP_START_OFFSET, 4097), "cells begin at 4097"],
   ["the garbage", leaf, u16(GARBAGE_OFFSET, 1), "do not add up to the page's heap size"],
   ["a byte in the gap", leaf, u8(200, 1), "the unused byte at offset 200 is not zero"],
-  ["a flag of an entry", leaf, info(1, (old) => old | 0x4000), "entry 1: unknown flags"],
+  ["a flag of an entry", leaf, info(1, (old) => old | 0x8000), "entry 1: unknown flags"],
   ["a version flag in a leaf", leaf, info(1, (old) => old | 0x2000), "entry 1: unknown flags"],
   [
     "a tombstone in an interior page",

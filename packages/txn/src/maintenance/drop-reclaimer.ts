@@ -25,6 +25,9 @@ import { LOG_BYTES_PER_TURN, makeLogForTurn } from "./turn-log.ts";
 const STEPS_PER_TURN = 128;
 /** The most log that one step writes: the images of its four pages, and its operations. */
 const LOG_BYTES_PER_STEP: number = 24 << 10;
+/** The orphans in memory take about 10 bytes each: at most 8 % of the cache's size, and 40 MB. */
+const ORPHANS_PER_FRAME = 32;
+const ORPHANS_MAX: number = 1 << 22;
 /** The pause before freeing. It doubles while readers need the rows, or while freeing fails. */
 const PAUSE = { firstMs: 20, maxMs: 1000 };
 const FAILURE_PAUSE_MS_MAX = 60_000;
@@ -150,7 +153,8 @@ export class DropReclaimer {
   /** Removes the rows with a prefix. Returns false if the store closes before all are gone. */
   async #remove(tree: number, prefix: Uint8Array): Promise<boolean> {
     const { environment, forest, pager, mini, queue } = this.#deps;
-    const removal = new PrefixRemoval(forest.tree(tree).state, pager, mini, prefix);
+    const orphansMax = Math.min(ORPHANS_PER_FRAME * pager.frameCount, ORPHANS_MAX);
+    const removal = new PrefixRemoval(forest.tree(tree).state, pager, mini, { prefix, orphansMax });
     while (!this.#isStopped) {
       await makeLogForTurn(this.#deps);
       if (await queue.exclusive(() => this.#takeTurn(removal))) return true;

@@ -14,6 +14,9 @@ const OVERFLOW_BYTES: number = PAGE_BYTES - BODY;
 const CATALOG_TREE = 1;
 const TOMBSTONE = 0x800;
 const OVERFLOW = 0x1000;
+const ORPHANS = 0x4000;
+/** In the code of an orphan: it is a piece, whose id lies above the 11 bits of its length. */
+const IS_PIECE: number = 2 ** 19;
 const LENGTH_MASK = 0x7ff;
 /** In the length of a long value: its pages hold it compressed. */
 const COMPRESSED: number = 2 ** 31;
@@ -49,6 +52,8 @@ class PartitionReader {
   readonly #owners = new Map<number, string>();
   /** Shared page → the keys of the pieces that rows name. */
   readonly #pieces = new Map<number, number[]>();
+  /** Space → the orphans of its lists, and the highest `freedBelow` among these. */
+  readonly #orphans = new Map<number, { freedBelow: number; readonly offsets: number[] }>();
   readonly #byTree = new Map<number, number>();
   readonly #faults: string[] = [];
 
@@ -71,6 +76,8 @@ class PartitionReader {
       roots.push([tree, varint(value, at)[0]]);
     });
     for (const [tree, root] of new Map(roots)) this.#walk(tree, root);
+    for (const { freedBelow, offsets } of this.#orphans.values())
+      for (const at of offsets) if (this.#u32(at) >= freedBelow) this.#ownOrphan(at);
     for (const [page, named] of this.#pieces) this.#compareShared(page, named);
     const used = this.#compareBitmaps(regions);
     return { pages: this.#pages, used, byTree: this.#byTree, faults: this.#faults };
@@ -111,18 +118,42 @@ class PartitionReader {
   ): void {
     const { cell, info } = this.#entry(base, slot);
     const from = base + cell + 9 + Math.max(0, (info & LENGTH_MASK) - 4);
+    const length = this.#u16(base + cell + 7);
     if ((info & OVERFLOW) !== 0) {
       for (const run of this.#runsOf(from)) this.#own(run, `a value of tree ${tree}`);
-    } else if ((info & TOMBSTONE) === 0) {
-      const length = this.#u16(base + cell + 7);
+    } else if ((info & ORPHANS) !== 0) this.#noteOrphans(this.#spaceOf(base, slot), from, length);
+    else if ((info & TOMBSTONE) === 0) {
       onValue?.(new Uint8Array(this.#view.buffer, this.#view.byteOffset + from, length));
     }
   }
 
-  #entry(base: number, slot: number): { readonly cell: number; readonly info: number } {
+  /** The first four bytes of a key, which lie in the page's prefix and the entry's head. */
+  #spaceOf(base: number, slot: number): number {
+    const prefixBytes = this.#u16(base + 68);
+    const prefix = prefixBytes === 0 ? 0 : this.#view.getUint32(base + 88);
+    return prefixBytes >= 4
+      ? prefix
+      : prefix + (this.#entry(base, slot).head >>> (8 * prefixBytes));
+  }
+
+  #noteOrphans(space: number, from: number, length: number): void {
+    const lists = this.#orphans.get(space) ?? { freedBelow: 0, offsets: [] };
+    this.#orphans.set(space, lists);
+    lists.freedBelow = Math.max(lists.freedBelow, this.#u32(from));
+    for (let at = from + 4; at < from + length; at += 8) lists.offsets.push(at);
+  }
+
+  #ownOrphan(at: number): void {
+    const page = this.#u32(at);
+    const code = this.#u32(at + 4);
+    if (code < IS_PIECE) this.#own({ first: page, count: code }, "a value without a row");
+    else this.#pieces.set(page, [...(this.#pieces.get(page) ?? []), (code - IS_PIECE) >>> 11]);
+  }
+
+  #entry(base: number, slot: number): Record<"head" | "cell" | "info", number> {
     const prefix = Math.ceil(this.#u16(base + 68) / 4) * 4;
     const at = base + 88 + prefix + 8 * slot;
-    return { cell: this.#u16(at + 4), info: this.#u16(at + 6) };
+    return { head: this.#u32(at), cell: this.#u16(at + 4), info: this.#u16(at + 6) };
   }
 
   /** The runs that a row owns: of its value, without those given back, and of the list of them. */
