@@ -444,7 +444,7 @@ export const mutants = [
     find: 'if (!isKvsError(error, "DEADLINE_EXCEEDED")) return;',
     replace: "return;",
     tests: {
-      "packages/client/test/backlog.slow.test.ts": "a retry that a slow leader refuses is stored",
+      "packages/client/test/backlog.slow.test.ts": "a retry that a slow leader refuses is",
     },
   },
   {
