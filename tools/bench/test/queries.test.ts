@@ -32,16 +32,27 @@ test.each([
   expect(JSON.stringify(document).length / bytes).toBeCloseTo(1, 1);
 });
 
-test("the summary has the geometric mean of all rows, and the worst row above 50 ms", () => {
+test("each class has a geometric mean against each peer, and its worst row above 50 ms", () => {
   const rows = [
-    { id: "short", unit: "ms", value: 50, ratio: 1 / 16 },
-    { id: "long", unit: "ms", value: 51, ratio: 1 / 2 },
-    { id: "won", unit: "ms", value: 900, ratio: 4 },
-    { id: "alone", unit: "ms", value: 900 },
+    { id: "queries.short@mongodb", value: 50, ratio: 1 / 16 },
+    { id: "queries.long@mongodb", value: 51, ratio: 1 / 2 },
+    { id: "queries.won@mongodb", value: 900, ratio: 4 },
+    { id: "queries.alone", value: 900 },
+    { id: "queries.warm.short@mongodb", value: 20, ratio: 1 / 3 },
+    { id: "queries.reports.join@mongodb", value: 60, ratio: 4 },
+    { id: "queries.reports.join@postgresql", value: 60, ratio: 1 / 5 },
   ];
 
-  const [mean, worst] = queriesSuite.summarize!(rows);
+  const summary = queriesSuite.summarize!(rows.map((row) => ({ ...row, unit: "ms" })));
 
-  expect(mean!.value).toBeCloseTo(2);
-  expect(worst).toMatchObject({ value: 2, note: expect.stringMatching(/^long,/) });
+  expect(Object.fromEntries(summary.map(({ id, value }) => [id, value]))).toEqual({
+    "queries.geometric-mean": expect.closeTo(2),
+    "queries.worst": 2,
+    "queries.warm.geometric-mean": expect.closeTo(3),
+    "queries.reports.geometric-mean": expect.closeTo(0.25),
+    "queries.reports.worst": 0.25,
+    "queries.reports.postgresql-geometric-mean": expect.closeTo(5),
+    "queries.reports.postgresql-worst": 5,
+  });
+  expect(summary[1]!.note).toMatch(/^queries\.long@mongodb,/);
 });

@@ -1,12 +1,15 @@
 /** The collections of the suite `queries`. They follow from fixed seeds, so both servers get the same documents. */
 import { type Random, createRandom, pick } from "@kvs/env/internal";
 import type { Document, IndexSpecification } from "mongodb";
+import { type RunContext } from "../suite.ts";
 
 export interface DataSet {
   /** The number of documents at scale 1. */
   readonly count: number;
+  /** Whether the count is the same at every scale. */
+  readonly isFixed?: boolean;
   readonly indexes?: readonly IndexSpecification[];
-  /** Makes a document without its `_id`. `count` is the size of the collection at the run's scale. */
+  /** Makes a document, whose `_id` is optional. `count` is the collection's size at the run's scale. */
   make(random: Random, position: number, count: number): Document;
 }
 
@@ -19,6 +22,10 @@ export const REPORT_LINES = 1000;
 export const AUDIENCE_MEMBERS = 10_000;
 export const JOB_NAMES: readonly string[] = ["send-mail", "resize-image", "sync-account", "report"];
 
+/** A quick run has this scale. */
+const QUICK_SCALE = 0.003;
+const PRODUCTS = 2000;
+const CATEGORIES = ["books", "clothes", "food", "garden", "health", "music", "sports", "toys"];
 const STATUSES = ["new", "paid", "packed", "shipped", "delivered"];
 const COUNTRIES = ["DE", "FR", "US", "BR", "JP", "IN", "GB", "PL"];
 const CITIES = ["Berlin", "Lyon", "Austin", "São Paulo", "Osaka", "Pune", "Leeds", "Kraków"];
@@ -41,6 +48,20 @@ export const DATA_SETS: Readonly<Record<DataSetName, DataSet>> = {
       name: `Customer ${number}`,
       email: `customer${number}@example.com`,
       level: random.below(4),
+      country: pick(random, COUNTRIES),
+      joinedAt: new Date(YEAR_START_MS - random.below(8 * 365 * 24) * (DAY_MS / 24)),
+    }),
+  },
+  products: {
+    count: PRODUCTS,
+    isFixed: true,
+    make: (random, number) => ({
+      _id: `sku-${number}`,
+      name: makeText(random, 30),
+      category: pick(random, CATEGORIES),
+      brand: `brand-${random.below(100)}`,
+      cost: (4 + random.below(400)) / 4,
+      isDiscontinued: random.chance(0.02),
     }),
   },
   articles: {
@@ -90,9 +111,22 @@ export const DATA_SETS: Readonly<Record<DataSetName, DataSet>> = {
   },
 };
 
-export type DataSetName = "orders" | "customers" | "articles" | "reports" | "audiences" | "jobs";
+export type DataSetName =
+  | "orders"
+  | "customers"
+  | "products"
+  | "articles"
+  | "reports"
+  | "audiences"
+  | "jobs";
 
-/** Returns the first `count` documents of a data set, without their `_id`. */
+/** Returns the number of documents of a data set at the run's scale. */
+export function countOf(name: DataSetName, { isQuick, scale }: RunContext): number {
+  const { count, isFixed = false } = DATA_SETS[name];
+  return isFixed ? count : Math.ceil(count * (isQuick ? QUICK_SCALE : scale));
+}
+
+/** Returns the first `count` documents of a data set. */
 export function makeDocuments(name: DataSetName, count: number): Document[] {
   const random = createRandom(1).split(name);
   return Array.from({ length: count }, (_, position) =>
@@ -103,7 +137,7 @@ export function makeDocuments(name: DataSetName, count: number): Document[] {
 /** Prices are multiples of a quarter, so that their sums are exact in any order. */
 function makeOrder(random: Random, number: number, count: number): Document {
   const items = Array.from({ length: 1 + random.below(5) }, () => ({
-    sku: `sku-${random.below(2000)}`,
+    sku: `sku-${random.below(PRODUCTS)}`,
     quantity: 1 + random.below(9),
     price: (4 + random.below(800)) / 4,
   }));

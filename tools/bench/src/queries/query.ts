@@ -7,10 +7,12 @@ export interface Query {
   readonly description: string;
   /** The collection that the calls get. */
   readonly on: DataSetName;
-  /** Another collection that the calls read. */
-  readonly joins?: DataSetName;
+  /** Other collections that the calls read. */
+  readonly joins?: readonly DataSetName[];
   /** How many calls make a sample, one after the other. Default: 1. */
   readonly calls?: number;
+  /** Whether a call is so short that compiling its code dominates. Such a row has a warm twin. */
+  readonly isShort?: boolean;
   /** Whether the answer is an array whose order the server may choose. */
   readonly isUnordered?: boolean;
   /** Runs before each sample, and is not measured. */
@@ -21,6 +23,8 @@ export interface Query {
    * @param serial Counts the row's calls over all its samples.
    */
   call(target: Target, serial: number): Promise<unknown>;
+  /** Returns PostgreSQL's statement for the same call. `count` is the size of the collection `on`. */
+  readonly sql?: (count: number, serial: number) => string;
   /** Runs after each sample, and is not measured. The servers must agree on its answer too. */
   check?(target: Target): Promise<unknown>;
 }

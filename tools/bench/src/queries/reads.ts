@@ -72,6 +72,7 @@ const INDEXED: Query[] = [
   row("find-by-id", "findOne by _id", {
     on: "orders",
     calls: 1000,
+    isShort: true,
     call: ({ collection, idOf }, serial) => collection.findOne({ _id: idOf(serial) }),
   }),
   row("find-by-ids", "find with $in of 100 ids", {
@@ -86,6 +87,7 @@ const INDEXED: Query[] = [
   row("find-by-index", "a customer's orders, the newest first", {
     on: "orders",
     calls: 500,
+    isShort: true,
     call: (target, serial) =>
       target.collection
         .find({ customer: customerOf(target, serial) }, { sort: { number: -1 } })
@@ -203,7 +205,7 @@ const PIPELINES: Query[] = [
       { $lookup: { from: "customers", localField: "customer", foreignField: "number", as: "by" } },
       { $project: { total: 1, "by.name": 1 } },
     ]),
-    joins: "customers",
+    joins: ["customers"],
   }),
 ];
 

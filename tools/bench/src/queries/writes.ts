@@ -21,6 +21,7 @@ const ORDERS: Query[] = [
     description: "insertOne of an order, with two indexes",
     on: "orders",
     calls: 300,
+    isShort: true,
     setUp: emptyScratch,
     call: (target, serial) =>
       scratchOf(target).insertOne({
@@ -69,6 +70,7 @@ const ORDERS: Query[] = [
     description: "updateOne of an order by _id, with $set and $push",
     on: "orders",
     calls: 300,
+    isShort: true,
     call: ({ collection, idOf }, serial) =>
       collection.updateOne({ _id: idOf(serial) }, {
         $set: { "address.street": `${serial} new street` },
@@ -90,6 +92,7 @@ const ORDERS: Query[] = [
     description: "the sorted findOneAndUpdate with which a job scheduler locks its next job",
     on: "jobs",
     calls: 200,
+    isShort: true,
     setUp: ({ collection }) =>
       collection.updateMany({ lockedAt: NOW }, { $set: { lockedAt: null } }),
     call: ({ collection }, serial) =>
