@@ -34,7 +34,8 @@ import {
 } from "@kvs/protocol/internal";
 import type { Asked, Call } from "./call.ts";
 import { type Held, Holdings } from "./holdings.ts";
-import { type Reply, jsonOf } from "./reply.ts";
+import { JsonPage } from "./json-page.ts";
+import { type Reply } from "./reply.ts";
 import { type Fields, type Schema, described, listOf, output } from "./schema.ts";
 
 /** A cursor keeps a snapshot, and no connection tells that its caller has gone. */
@@ -63,8 +64,8 @@ export function exactDocument({ id, data }: FoundDocument): DocumentValue {
   return id === undefined ? decodeExact(data, FOUND_LIMITS) : decodeExactInto(data, { _id: id });
 }
 
-/** Turns an item into what `jsonOf` writes. */
-type Show<T> = (item: T, form: ExtendedJson) => unknown;
+/** Adds an item to a page. */
+type Show<T> = (item: T, page: JsonPage) => void;
 
 interface OpenCursor {
   readonly caller: HttpCaller;
@@ -126,23 +127,16 @@ export class Cursors {
   async #page({ exchange }: Asked, cursor: OpenCursor, isNew: boolean): Promise<Reply> {
     const { batches, show, form, pageSize } = cursor;
     const { clock } = this.#environment;
-    const items: string[] = [];
+    const page = new JsonPage(form);
     let id: string | null = null;
     try {
-      for (let leftBytes = CURSOR_BATCH_BYTES; ;) {
-        const batch = await nextInTime(
-          batches,
-          exchange.signal,
-          pageSize - items.length,
-          leftBytes,
-        );
-        for (const item of batch.items) {
-          items.push(jsonOf(show(item as never, form)));
-          leftBytes -= items.at(-1)!.length;
-        }
+      for (;;) {
+        const leftBytes = CURSOR_BATCH_BYTES - page.byteLength;
+        const batch = await nextInTime(batches, exchange.signal, pageSize - page.length, leftBytes);
+        for (const item of batch.items) show(item as never, page);
         if (batch.isEnd) break;
         const isLate = clock.monotonicMs() + LAST_STEP_MS >= exchange.deadlineMs;
-        if (items.length < pageSize && leftBytes > 0 && !isLate) continue;
+        if (page.length < pageSize && page.byteLength < CURSOR_BATCH_BYTES && !isLate) continue;
         await this.#hold(cursor, batch.heldBytes ?? 0);
         if (isNew) this.#makeRoom(cursor.caller, exchange.shareOwner);
         id = this.held.add(this.#waiting(cursor, exchange.shareOwner), exchange.nodeName);
@@ -151,7 +145,7 @@ export class Cursors {
     } finally {
       if (id === null) await close(cursor);
     }
-    return { body: `{"items":[${items.join(",")}],"cursor":${JSON.stringify(id)}}` };
+    return page.finish({ cursor: id });
   }
 
   /** Many callers read a first page and never close its cursor. Refusing them would stop all their queries for minutes. */

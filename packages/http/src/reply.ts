@@ -14,8 +14,8 @@ import { FLAG, OBJECT, type Schema, TEXT, choice, described, output } from "./sc
 export interface Reply extends Tagged {
   /** Default: 200, or 204 without a body. */
   readonly status?: number;
-  /** JSON. */
-  readonly body?: string;
+  /** JSON. As bytes, it already ends with a line break. */
+  readonly body?: string | Uint8Array;
   readonly stream?: HttpBodyStream;
   /** Whether `version` is that of the commit, and the body holds nothing else. */
   readonly isCommit?: boolean;
@@ -86,5 +86,6 @@ export function responseOf(reply: Reply): HttpResponse {
   if (stream !== undefined) return { status: 200, headers, stream };
   if (body === undefined) return { status: status ?? 204, headers };
   headers.set("content-type", "application/json");
-  return { status: status ?? 200, headers, body: encodeUtf8(`${body}\n`) };
+  const bytes = typeof body === "string" ? encodeUtf8(`${body}\n`) : body;
+  return { status: status ?? 200, headers, body: bytes };
 }

@@ -30,7 +30,7 @@ export function toJson(
 
 const LONG_MAX: bigint = 2n ** 63n - 1n;
 /** The relaxed form writes the years 1970 to 9999 as text. */
-const YEAR_10000_MS = 253_402_300_800_000;
+export const YEAR_10000_MS = 253_402_300_800_000;
 
 class JsonWriter {
   readonly #form: ExtendedJson | undefined;
@@ -120,7 +120,7 @@ function quoted(text: string): string {
 }
 
 /** A double with a point or an exponent, so that no reader takes it for an integer. */
-function doubleText(value: number): string {
+export function doubleText(value: number): string {
   if (Object.is(value, -0)) return "-0.0";
   if (!Number.isInteger(value)) return String(value);
   return Number.isSafeInteger(value) ? `${value}.0` : value.toExponential();

@@ -125,11 +125,12 @@ export const KEY_ROUTES: readonly Route[] = [
       return services.cursors.first(
         call,
         (context) => call.execute({ type: "scan", range }, context),
-        ({ key, value, version }, form) => ({
-          key: decodeKey(key),
-          value: value && new Data(decodeExact(value), form),
-          version,
-        }),
+        ({ key, value, version }, page) =>
+          page.addValue({
+            key: decodeKey(key),
+            value: value && new Data(decodeExact(value), page.form),
+            version,
+          }),
       );
     },
   },

@@ -17,6 +17,7 @@ import {
 import type { Call } from "../call.ts";
 import { PAGE_SIZE, cursorGone, exactDocument, nextInTime, pageOf } from "../cursors.ts";
 import { badRequest } from "../errors.ts";
+import { JsonPage } from "../json-page.ts";
 import { LiveEvents } from "../live-events.ts";
 import { Data, NO_CONTENT, type Reply, json } from "../reply.ts";
 import type { Members } from "../request-input.ts";
@@ -197,7 +198,8 @@ export const QUERY_ROUTES: readonly Route[] = [
       return call.asked.services.cursors.first(
         call,
         (context) => call.execute(request, context),
-        (found, form) => new Data(memberOf(exactDocument(found) as never, "v"), form),
+        (found, page) =>
+          page.addValue(new Data(memberOf(exactDocument(found) as never, "v"), page.form)),
       );
     },
   },
@@ -309,8 +311,9 @@ async function pageByToken(call: Call, members: Members): Promise<Reply> {
     await batches.close();
   }
   const { next = null } = objectOf(found.pop()!);
-  const items = found.map((each) => new Data(exactDocument(each), call.form));
-  return json({ items, cursor: null, next });
+  const page = new JsonPage(call.form);
+  for (const document of found) page.addDocument(document);
+  return page.finish({ cursor: null, next });
 }
 
 function documents(
@@ -320,7 +323,7 @@ function documents(
   return call.asked.services.cursors.first(
     call,
     (context) => call.execute(request, context),
-    (found, form) => new Data(exactDocument(found), form),
+    (found, page) => page.addDocument(found),
   );
 }
 
