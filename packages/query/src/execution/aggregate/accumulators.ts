@@ -16,13 +16,19 @@ import { ExpressionCompiler } from "../../language/expression/expression-compile
 import { type Call, errorAt } from "../../language/expression/operator.ts";
 import {
   Deviation,
-  Sum,
   percentileOptions,
   percentilesOf,
 } from "../../language/expression/statistic-operators.ts";
 import { type SortKey, compareSortKeys, sortKeyOf } from "../../language/sort/sort-key.ts";
 import { type SortSpec } from "../../language/sort/sort-spec.ts";
 import { keyBytes, keyOf } from "../../language/map-key.ts";
+import {
+  type Accumulator,
+  type Column,
+  ExtremeColumn,
+  ObjectColumn,
+  SumColumn,
+} from "./accumulator-columns.ts";
 import { type StageCall, expressionOptions, heapBytes } from "./stage.ts";
 import { BY_KEY } from "./stream-stages.ts";
 
@@ -30,8 +36,8 @@ import { BY_KEY } from "./stream-stages.ts";
 export interface Accumulation {
   /** Computes the value that one document contributes. */
   readonly input: Evaluator;
-  /** Makes an empty accumulator for the group with this `_id`. */
-  start(id: DocumentValue): Accumulator;
+  /** Makes the field's state for any number of groups. */
+  newColumn(): Column;
 }
 
 /** An accumulation whose `input` charges the size of each value to the evaluation's limit of work. */
@@ -40,37 +46,6 @@ export interface WeighedAccumulation extends Accumulation {
    * The same input without that charge. The stage's compiler can tell whether this evaluator is a path or a constant.
    */
   readonly given: Evaluator;
-}
-
-/** The state of one field in one group. */
-export interface Accumulator {
-  /** @returns By how many bytes its memory has grown. */
-  add(value: Value): number;
-  /** The result may share objects with the accumulator's state, so the caller encodes it before the next `add`. */
-  result(): DocumentValue;
-  /**
-   * Returns the state, which `resume` loads into another accumulator. A group that spills to disk is saved in this way,
-   * and so are the parts from which a window is put together.
-   */
-  save(): readonly DocumentValue[];
-  /**
-   * Merges a saved state into this one. An accumulator omits `load` if calling `add` with each saved value does the
-   * same.
-   */
-  load?(saved: readonly DocumentValue[]): number | void;
-}
-
-/**
- * Merges a saved state into an accumulator. The result is the same as if the accumulator had been given the inputs that
- * led to that state.
- *
- * @returns By how many bytes its memory has grown.
- */
-export function resume(accumulator: Accumulator, saved: readonly DocumentValue[]): number {
-  if (accumulator.load !== undefined) return accumulator.load(saved) ?? 0;
-  let bytes = 0;
-  for (const value of saved) bytes += accumulator.add(value);
-  return bytes;
 }
 
 /** @throws {KvsError} `QUERY_UNKNOWN_OPERATOR`, `QUERY_UNSUPPORTED`; what expressions throw. */
@@ -103,8 +78,8 @@ export function compileAccumulation(call: Call, stage: StageCall): WeighedAccumu
 type Compile = (call: Call, stage: StageCall) => Accumulation;
 
 const ACCUMULATORS: ReadonlyMap<string, Compile> = new Map<string, Compile>([
-  ["$sum", plain(() => new Total(false))],
-  ["$avg", plain(() => new Total(true))],
+  ["$sum", sum],
+  ["$avg", sum],
   ["$count", count],
   ["$stdDevPop", plain(() => new Spread(0))],
   ["$stdDevSamp", plain(() => new Spread(1))],
@@ -126,33 +101,19 @@ const ACCUMULATORS: ReadonlyMap<string, Compile> = new Map<string, Compile>([
 function plain(start: (call: Call, stage: StageCall) => Accumulator): Compile {
   return (call, stage) => ({
     input: call.compiler.compile(call.operand, call.at),
-    start: () => start(call, stage),
+    newColumn: () => new ObjectColumn(() => start(call, stage)),
   });
+}
+
+function sum(call: Call): Accumulation {
+  const input = call.compiler.compile(call.operand, call.at);
+  return { input, newColumn: () => new SumColumn(call.name === "$avg") };
 }
 
 function count(call: Call): Accumulation {
   if (!isDocument(call.operand) || entriesOf(call.operand).length > 0)
     throw call.malformed("$count takes no arguments; use {}", 14);
-  return { input: call.compiler.compile(1, call.at), start: () => new Total(false) };
-}
-
-class Total extends Sum implements Accumulator {
-  readonly #isAverage: boolean;
-
-  constructor(isAverage: boolean) {
-    super();
-    this.#isAverage = isAverage;
-  }
-
-  override add(value: Value): number {
-    if (typeof value === "number") this.addNumber(value, false);
-    else if (isNumber(value)) super.add(value);
-    return 0;
-  }
-
-  result(): DocumentValue {
-    return this.#isAverage ? this.average() : this.total();
-  }
+  return { input: call.compiler.compile(1, call.at), newColumn: () => new SumColumn(false) };
 }
 
 class Spread extends Deviation implements Accumulator {
@@ -180,7 +141,7 @@ function percentiles(call: Call): Accumulation {
       save: () => numbers,
     };
   };
-  return { input, start };
+  return { input, newColumn: () => new ObjectColumn(start) };
 }
 
 function elementsOf(value: Value, call: Call): readonly DocumentValue[] {
@@ -310,24 +271,30 @@ function ends(call: Call, stage: StageCall): Accumulation {
       save: () => values,
     };
   };
-  return { input: call.compile(members.get("input")!, "input"), start };
+  return {
+    input: call.compile(members.get("input")!, "input"),
+    newColumn: () => new ObjectColumn(start),
+  };
 }
 
 function extremes(call: Call, stage: StageCall): Accumulation {
   const { members, countFor, resultOf } = selectionOf(call, stage, ["input"]);
   const direction = call.name.startsWith("$min") ? 1 : -1;
+  const input = call.compile(members.get("input")!, "input");
+  const { collation } = stage.within;
+  if (!call.name.endsWith("N"))
+    return { input, newColumn: () => new ExtremeColumn(direction, collation) };
   const order: Order = {
     sort: [{ ...BY_KEY, direction }],
-    isBehind: (input, last) =>
-      typeof input === "number" &&
+    isBehind: (value, last) =>
+      typeof value === "number" &&
       typeof last === "number" &&
-      direction * input >= direction * last,
-    keyOf: (value) => [collate(value, stage.within.collation)],
+      direction * value >= direction * last,
+    keyOf: (value) => [collate(value, collation)],
     prefersLater: false,
     resultOf,
   };
-  const input = call.compile(members.get("input")!, "input");
-  return { input, start: (id) => new Leaders(order, countFor(id)) };
+  return { input, newColumn: () => new ObjectColumn((id) => new Leaders(order, countFor(id))) };
 }
 
 /**
@@ -361,7 +328,7 @@ function tops(call: Call, stage: StageCall): Accumulation {
     return (run) => sortKeyOf({ key: valueOf(run) }, sort).filter((value) => value !== undefined);
   });
   const input: Evaluator = (run) => [output(run) ?? null, ...keys.map((key) => key(run)!)];
-  return { input, start: (id) => new Leaders(order, countFor(id)) };
+  return { input, newColumn: () => new ObjectColumn((id) => new Leaders(order, countFor(id))) };
 }
 
 interface Order {

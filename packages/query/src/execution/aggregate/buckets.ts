@@ -21,7 +21,7 @@ import {
 import { type SortKey } from "../../language/sort/sort-key.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { firstIndex } from "./accumulators.ts";
-import { COUNT, type Group, Grouping, grouping, thenSorted } from "./group.ts";
+import { COUNT, Grouping, Groups, grouping, thenSorted } from "./group.ts";
 import { type Stage, type StageCall, type Stages, mapped } from "./stage.ts";
 import { BY_KEY, sorted } from "./stream-stages.ts";
 
@@ -139,23 +139,23 @@ function bucketAuto(call: StageCall): Stage {
       cuts.total++;
       return call.read(document, (evaluation) => [collate(valueOf(evaluation), within.collation)]);
     };
-    let group: Group | undefined;
+    let current: Groups | undefined;
     const add = async (evaluation: Evaluation): Promise<StoredDocument | undefined> => {
       const range = cuts.add(valueOf(evaluation));
-      const ended =
-        range === undefined ? undefined : await fields.resultOf({ ...group!, id: range });
-      if (group === undefined || ended !== undefined) {
+      const ended = range === undefined ? undefined : await current!.resultOf(0, range);
+      if (current === undefined || ended !== undefined) {
         memory.release();
-        group = fields.start(null);
+        current = new Groups(fields);
+        current.start(null);
       }
-      memory.add(fields.add(group, fields.inputsOf(evaluation)));
+      memory.add(current.add(0, fields.inputsOf(evaluation)));
       return ended;
     };
     try {
       yield* mapped(sorted(input, run, { sort: [BY_KEY], keyOf }), run, (document) =>
         call.read(document, add),
       );
-      if (group !== undefined) yield [await fields.resultOf({ ...group, id: cuts.end() })];
+      if (current !== undefined) yield [await current.resultOf(0, cuts.end())];
     } finally {
       memory.release();
     }

@@ -25,16 +25,17 @@ import {
   isArray,
 } from "../../language/expression/evaluation.ts";
 import { ExpressionCompiler } from "../../language/expression/expression-compiler.ts";
-import { Sum } from "../../language/expression/statistic-operators.ts";
+import { type Sum } from "../../language/expression/sum.ts";
 import { isUnsteady } from "../../plans/expression-bounds.ts";
-import { type Accumulator } from "./accumulators.ts";
+import { type Column as StateColumn, SumColumn } from "./accumulator-columns.ts";
 import { type StageCall, expressionOptions } from "./stage.ts";
 
 /** The groups of a stage, while they fit in memory. */
 export interface GroupsInMemory {
   readonly isFull: boolean;
-  /** Finds or makes a group. Call `grow` after adding to it. */
-  groupOf(id: DocumentValue): { readonly accumulators: readonly Accumulator[] };
+  readonly columns: readonly StateColumn[];
+  /** Finds or makes a group, and returns its number. Call `grow` after adding to it. */
+  groupOf(id: DocumentValue): number;
   grow(bytes: number): void;
 }
 
@@ -57,6 +58,8 @@ interface Part {
   readonly indexes: Uint16Array;
   from: number;
   to: number;
+  /** The group that they belong to. */
+  group: number;
 }
 
 /** The most intervals of time whose groups are cached. */
@@ -70,10 +73,10 @@ export class ColumnGrouping {
   readonly #key: Key;
   readonly #inputs: readonly Input[];
   /**
-   * Caches the accumulators of each interval by the interval's start. If the `_id` depends on the time alone, the cache
+   * Caches the group of each interval by the interval's start. If the `_id` depends on the time alone, the cache
    * stays valid from one bucket to the next. Otherwise it is cleared for each bucket.
    */
-  readonly #known = new Map<number, readonly Accumulator[]>();
+  readonly #known = new Map<number, number>();
 
   private constructor(call: StageCall, id: Evaluator, key: Key, inputs: readonly Input[]) {
     this.#call = call;
@@ -118,31 +121,31 @@ export class ColumnGrouping {
     const columns = this.#inputs.map((input) => columnOf(input, bucket));
     if (!columns.every((column) => column !== undefined)) return 0;
     if (constants.size > 0) this.#known.clear();
-    const part: Part = { indexes, from: 0, to: 0 };
+    const part: Part = { indexes, from: 0, to: 0, group: 0 };
     for (; part.from < indexes.length && !groups.isFull; part.from = part.to) {
       const startMs = endPart(part, dates?.values, steps);
-      const accumulators = this.#known.get(startMs) ?? this.#find(groups, members, startMs);
-      groups.grow(this.#add(accumulators, columns, part));
+      part.group = this.#known.get(startMs) ?? this.#find(groups, members, startMs);
+      groups.grow(this.#add(groups.columns, columns, part));
     }
     return part.from;
   }
 
-  #add(accumulators: readonly Accumulator[], columns: readonly Column[], part: Part): number {
+  #add(states: readonly StateColumn[], columns: readonly Column[], part: Part): number {
     let bytes = 0;
     for (let at = 0; at < columns.length; at++)
-      bytes += addColumn(accumulators[at]!, this.#inputs[at]!.operator, columns[at]!, part);
+      bytes += addColumn(states[at]!, this.#inputs[at]!.operator, columns[at]!, part);
     return bytes;
   }
 
-  #find(groups: GroupsInMemory, members: Members, startMs: number): readonly Accumulator[] {
+  #find(groups: GroupsInMemory, members: Members, startMs: number): number {
     const { dateField } = this.#key;
     const all: Members =
       dateField === undefined ? members : [...members, [dateField, toDate(startMs)]];
     const evaluation = new Evaluation(documentOf(all), this.#call.within.scope);
-    const { accumulators } = groups.groupOf(evaluation.weigh(this.#id(evaluation)) ?? null);
+    const group = groups.groupOf(evaluation.weigh(this.#id(evaluation)) ?? null);
     if (this.#known.size === KNOWN_STEPS_MAX) this.#known.clear();
-    this.#known.set(startMs, accumulators);
-    return accumulators;
+    this.#known.set(startMs, group);
+    return group;
   }
 }
 
@@ -277,27 +280,27 @@ function columnOf({ path, constant }: Input, bucket: Bucket): Column | undefined
   return { type: "number", values: column.values, doubles: column.doubles() };
 }
 
-/** @returns By how many bytes the accumulator has grown. */
-function addColumn(accumulator: Accumulator, operator: string, column: Column, part: Part): number {
+/** @returns By how many bytes the state has grown. */
+function addColumn(state: StateColumn, operator: string, column: Column, part: Part): number {
   const only = decidingIndex(operator, column, part);
-  if (only !== undefined) return accumulator.add(valueAt(column, only));
-  if (accumulator instanceof Sum && addToSum(accumulator, column, part)) return 0;
+  if (only !== undefined) return state.add(part.group, valueAt(column, only));
+  if (state instanceof SumColumn && addToSum(state.sums, column, part)) return 0;
   let bytes = 0;
   for (let at = part.from; at < part.to; at++)
-    bytes += accumulator.add(valueAt(column, part.indexes[at]!));
+    bytes += state.add(part.group, valueAt(column, part.indexes[at]!));
   return bytes;
 }
 
 /** Adds ints and doubles without making an object of any. @returns False if the column has other values. */
-function addToSum(sum: Sum, column: Column, { indexes, from, to }: Part): boolean {
+function addToSum(sum: Sum, column: Column, { indexes, from, to, group }: Part): boolean {
   if (column.type === "number") {
     const { values, doubles } = column;
     for (let at = from; at < to; at++)
-      sum.addNumber(values[indexes[at]!]!, doubles[indexes[at]!] === 1);
+      sum.addNumber(values[indexes[at]!]!, doubles[indexes[at]!] === 1, group);
     return true;
   }
   if (column.type !== "constant" || typeof column.value !== "number") return false;
-  for (let at = from; at < to; at++) sum.addNumber(column.value, false);
+  for (let at = from; at < to; at++) sum.addNumber(column.value, false, group);
   return true;
 }
 

@@ -27,13 +27,10 @@ import { type ExternalSorter } from "../../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type DocumentSink } from "../../language/stored/document-sink.ts";
 import type { Offer } from "../query-execution.ts";
-import {
-  type Accumulator,
-  type WeighedAccumulation,
-  compileAccumulation,
-  resume,
-} from "./accumulators.ts";
+import { type Column, addInputs } from "./accumulator-columns.ts";
+import { type WeighedAccumulation, compileAccumulation } from "./accumulators.ts";
 import { ColumnGrouping, type GroupsInMemory } from "./column-groups.ts";
+import { groupSink } from "./group-sink.ts";
 import { type StageMemory } from "./pipeline-memory.ts";
 import { keyBytes, keyOf } from "../../language/map-key.ts";
 import {
@@ -49,8 +46,8 @@ import { BY_KEY, sortedBy } from "./stream-stages.ts";
 
 export const GROUP_STAGES: Stages = { $group: group, $count: count, $sortByCount: sortByCount };
 
-/** The memory that a group needs for each accumulator, beside the values that the accumulator holds. */
-const ACCUMULATOR_BYTES = 240;
+/** The memory that a group needs beside its key, its `_id` and its accumulators. */
+const GROUP_BYTES = 64;
 
 function group(call: StageCall): Stage {
   const id = isDocument(call.operand) ? memberOf(call.operand, "_id") : undefined;
@@ -86,7 +83,9 @@ function count(call: StageCall): Stage {
     let total = 0;
     let offered = 0;
     const prepare: DocumentSink["prepare"] = (documents) => (offered = documents.length) >= 0;
-    input.offerTo?.({ documents: { paths: [], prepare, commit: () => void (total += offered) } });
+    const inPlace = { slots: [], begin: () => void (offered = 0), prepare: () => ++offered > 0 };
+    const commit = (): void => void (total += offered);
+    input.offerTo?.({ documents: { paths: [], prepare, commit, inPlace } });
     for await (const documents of input) total += documents.length;
     if (total > 0) yield [await call.run.encode(documentOf([[name, total]]), call.at)];
   };
@@ -133,21 +132,19 @@ export function thenSorted(call: StageCall, stage: Stage, sort: DocumentValue): 
   return (input) => sorted(stage(input));
 }
 
-export interface Group {
-  id: DocumentValue;
-  readonly accumulators: readonly Accumulator[];
-}
-
 /** The accumulated fields of a stage. */
 export class Grouping {
   readonly call: StageCall;
-  readonly #names: readonly string[];
-  readonly #fields: readonly WeighedAccumulation[];
+  readonly names: readonly string[];
+  readonly accumulations: readonly WeighedAccumulation[];
+  /** The inputs read the stage's `paths` in [from, to). All others belong to the group's `_id`. */
+  readonly inputPaths: { readonly from: number; readonly to: number };
 
   constructor(call: StageCall, fields: readonly (readonly [string, DocumentValue])[]) {
     this.call = call;
-    this.#names = fields.map(([name]) => name);
-    this.#fields = fields.map(([name, given]) => {
+    this.names = fields.map(([name]) => name);
+    const from = call.paths?.length ?? 0;
+    this.accumulations = fields.map(([name, given]) => {
       const [only, other] = isDocument(given) ? entriesOf(given) : [];
       if (only === undefined || other !== undefined || !only[0].startsWith("$"))
         throw call.malformed(
@@ -166,31 +163,47 @@ export class Grouping {
         call,
       );
     });
+    this.inputPaths = { from, to: call.paths?.length ?? 0 };
   }
 
   inputsOf(evaluation: Evaluation): Value[] {
-    return this.#fields.map(({ input }) => input(evaluation));
+    return this.accumulations.map(({ input }) => input(evaluation));
   }
 
   /** The expressions of `inputsOf`. */
   get inputs(): Evaluator[] {
-    return this.#fields.map(({ given }) => given);
+    return this.accumulations.map(({ given }) => given);
+  }
+}
+
+/** Some groups of a stage, numbered from 0. Each accumulated field has a column with the state of all of them. */
+export class Groups {
+  readonly ids: DocumentValue[] = [];
+  readonly columns: readonly Column[];
+  readonly #fields: Grouping;
+
+  constructor(fields: Grouping) {
+    this.#fields = fields;
+    this.columns = fields.accumulations.map((each) => each.newColumn());
   }
 
-  start(id: DocumentValue): Group {
-    return { id, accumulators: this.#fields.map((field) => field.start(id)) };
-  }
-
-  /** @returns By how many bytes the group has grown. */
-  add({ accumulators }: Group, inputs: readonly Value[]): number {
+  /** Appends an empty group. @returns The bytes that its accumulators take. */
+  start(id: DocumentValue): number {
     let bytes = 0;
-    for (let at = 0; at < accumulators.length; at++) bytes += accumulators[at]!.add(inputs[at]);
+    for (const column of this.columns) bytes += column.start(this.ids.length, id);
+    this.ids.push(id);
     return bytes;
   }
 
-  resultOf({ id, accumulators }: Group): Soon<StoredDocument> {
-    const members = this.#names.map((name, at) => [name, accumulators[at]!.result()] as const);
-    return this.call.run.encode(documentOf([["_id", id], ...members]), this.call.at);
+  /** @returns By how many bytes the group has grown. */
+  add(number: number, inputs: readonly Value[]): number {
+    return addInputs(this.columns, number, inputs, 0);
+  }
+
+  resultOf(number: number, id: DocumentValue = this.ids[number]!): Soon<StoredDocument> {
+    const { names, call } = this.#fields;
+    const members = names.map((name, at) => [name, this.columns[at]!.result(number)] as const);
+    return call.run.encode(documentOf([["_id", id], ...members]), call.at);
   }
 }
 
@@ -207,9 +220,11 @@ export function grouping(fields: Grouping, id: Evaluator): Stage {
       if (takenCount > 0) ofColumns.noteTaken();
       return takenCount;
     };
-    // A sink cannot pause, and computing the collation key of a string may take long.
-    if (call.within.collation === undefined)
-      input.offerTo?.({ documents: sinkOf(table, fields, id), takeColumns });
+    input.offerTo?.({
+      documents: groupSink(table, fields, id),
+      // Columns cannot pause or decline, and computing the collation key of a string may take long.
+      takeColumns: call.within.collation === undefined ? takeColumns : undefined,
+    });
     const add = (evaluation: Evaluation): Promise<void> | undefined =>
       table.add(evaluation.weigh(id(evaluation)) ?? null, fields.inputsOf(evaluation));
     try {
@@ -218,43 +233,6 @@ export function grouping(fields: Grouping, id: Evaluator): Stage {
     } finally {
       await table.close();
     }
-  };
-}
-
-/** Adds documents to their groups for as long as the table has memory. `undefined` if the stage reads whole documents. */
-function sinkOf(
-  table: GroupTable,
-  { call, inputs }: Grouping,
-  id: Evaluator,
-): DocumentSink | undefined {
-  const { paths, steps } = call;
-  if (paths === undefined) return undefined;
-  /** The `_id` and the inputs of each prepared document. */
-  const values: Value[] = [];
-  let valueCount = 0;
-  return {
-    paths,
-    prepare(documents, run) {
-      if (table.isFull) return false;
-      run.spend(steps * documents.length);
-      valueCount = 0;
-      for (let at = 0; at < documents.length; at++) {
-        run.root = documents[at]!;
-        values[valueCount++] = run.weigh(id(run));
-        for (let input = 0; input < inputs.length; input++)
-          values[valueCount++] = run.weigh(inputs[input]!(run));
-      }
-      return true;
-    },
-    commit() {
-      for (let at = 0; at < valueCount;) {
-        const { accumulators } = table.groupOf(values[at++] ?? null);
-        let bytes = 0;
-        for (let input = 0; input < accumulators.length; input++)
-          bytes += accumulators[input]!.add(values[at++]);
-        table.grow(bytes);
-      }
-    },
   };
 }
 
@@ -268,13 +246,15 @@ type Spilled = {
   readonly lists: readonly (readonly DocumentValue[])[];
 };
 
-class GroupTable implements GroupsInMemory {
+export class GroupTable implements GroupsInMemory {
   /** Whether its groups have outgrown their memory. */
   isFull = false;
   readonly #fields: Grouping;
   readonly #call: StageCall;
   readonly #memory: StageMemory;
-  readonly #groups = new Map<string | number, Group>();
+  /** The number of each group, by `keyOf` its `_id`. */
+  readonly #numbers = new Map<string | number, number>();
+  #groups: Groups;
   #sorter: ExternalSorter | undefined;
   /** The memory of a group that `groupOf` has just made. The next call of `grow` reserves it. */
   #newBytes = 0;
@@ -282,12 +262,26 @@ class GroupTable implements GroupsInMemory {
   constructor(fields: Grouping) {
     this.#fields = fields;
     this.#call = fields.call;
+    this.#groups = new Groups(fields);
     this.#memory = fields.call.run.memory.reserve(fields.call.at);
+  }
+
+  get columns(): readonly Column[] {
+    return this.#groups.columns;
+  }
+
+  get groupCount(): number {
+    return this.#numbers.size;
+  }
+
+  /** Reserves memory for a cache, if there is room. */
+  tryReserve(bytes: number): boolean {
+    return this.#memory.tryAdd(bytes);
   }
 
   add(id: DocumentValue, inputs: readonly Value[]): Promise<void> | undefined {
     if (!this.isFull) {
-      this.grow(this.#fields.add(this.groupOf(id), inputs));
+      this.grow(this.#groups.add(this.groupOf(id), inputs));
       return this.isFull ? this.#spillAll() : undefined;
     }
     if (this.#sorter === undefined) return this.#spillAll().then(() => this.add(id, inputs));
@@ -295,22 +289,22 @@ class GroupTable implements GroupsInMemory {
     return this.#spill({ id, isState: false, lists });
   }
 
-  groupOf(id: DocumentValue): Group {
+  groupOf(id: DocumentValue): number {
     const key = keyOf(id, this.#call.within.collation);
-    let found = this.#groups.get(key);
-    if (found === undefined) {
-      this.#groups.set(key, (found = this.#fields.start(id)));
-      this.#newBytes =
-        keyBytes(key) + heapBytes(id) + (found.accumulators.length + 1) * ACCUMULATOR_BYTES;
+    let number = this.#numbers.get(key);
+    if (number === undefined) {
+      number = this.groupCount;
+      this.#newBytes = GROUP_BYTES + keyBytes(key) + heapBytes(id) + this.#groups.start(id);
+      this.#numbers.set(key, number);
     }
-    return found;
+    return number;
   }
 
   grow(addedBytes: number): void {
     const bytes = addedBytes + this.#newBytes;
     this.#newBytes = 0;
     if (bytes === 0 || this.#memory.tryAdd(bytes)) return;
-    if (this.#groups.size > 1) this.isFull = true;
+    if (this.groupCount > 1) this.isFull = true;
     else this.#memory.add(bytes); // the disk does not help one group, which has to be in memory at the end
   }
 
@@ -318,11 +312,16 @@ class GroupTable implements GroupsInMemory {
     const { run, report } = this.#call;
     report.hasSpilled = true;
     this.#sorter = run.beginSort([BY_KEY]);
-    for (const [key, { id, accumulators }] of this.#groups) {
-      await this.#spill({ id, isState: true, lists: accumulators.map((each) => each.save()) });
-      this.#groups.delete(key);
+    this.#numbers.clear();
+    for (const [number, id] of this.#groups.ids.entries()) {
+      await this.#spill({
+        id,
+        isState: true,
+        lists: this.columns.map((each) => each.save(number)),
+      });
       await run.wait();
     }
+    this.#groups = new Groups(this.#fields);
     this.#memory.release();
   }
 
@@ -334,25 +333,26 @@ class GroupTable implements GroupsInMemory {
   async *results(): Stream {
     const [fields, { run, within }] = [this.#fields, this.#call];
     if (this.#sorter === undefined) {
-      yield* mapped([this.#groups.values()], run, (each) => fields.resultOf(each));
+      yield* mapped([this.#numbers.values()], run, (number) => this.#groups.resultOf(number));
       return;
     }
-    let current: { readonly key: string | number; readonly group: Group } | undefined;
+    let current: { readonly key: string | number; readonly groups: Groups } | undefined;
     const add = async (record: Spilled): Promise<StoredDocument | undefined> => {
       const key = keyOf(record.id, within.collation);
       let ended: StoredDocument | undefined;
       if (current === undefined || (!Object.is(current.key, key) && current.key !== key)) {
-        ended = current && (await fields.resultOf(current.group));
+        ended = current && (await current.groups.resultOf(0));
         this.#memory.release();
-        current = { key, group: fields.start(record.id) };
+        current = { key, groups: new Groups(fields) };
+        current.groups.start(record.id);
       }
-      this.#memory.add(restore(current.group, record));
+      this.#memory.add(restore(current.groups, record));
       return ended;
     };
     yield* mapped(this.#sorter.sorted(), run, (record) =>
       run.read(record, undefined, add as never),
     );
-    yield [await fields.resultOf(current!.group)];
+    yield [await current!.groups.resultOf(0)];
   }
 
   close(): Promise<void> {
@@ -361,12 +361,12 @@ class GroupTable implements GroupsInMemory {
   }
 }
 
-/** @returns By how many bytes the group has grown. */
-function restore({ accumulators }: Group, { isState, lists }: Spilled): number {
+/** Adds a record to the first group. @returns By how many bytes the group has grown. */
+function restore({ columns }: Groups, { isState, lists }: Spilled): number {
   let bytes = 0;
-  for (const [at, accumulator] of accumulators.entries()) {
+  for (const [at, column] of columns.entries()) {
     const values = lists[at]!;
-    bytes += isState ? resume(accumulator, values) : accumulator.add(values[0]);
+    bytes += isState ? column.load(0, values) : column.add(0, values[0]);
   }
   return bytes;
 }

@@ -1,6 +1,6 @@
 import { type AnyDocument } from "@kvs/codec";
 import { type Evaluation } from "../../language/expression/evaluation.ts";
-import { type DocumentSink } from "../../language/stored/document-sink.ts";
+import { type DocumentSink, type SlotSink } from "../../language/stored/document-sink.ts";
 import { type Paths } from "../../language/stored/path-reader.ts";
 import { type Stage, type StageCall } from "./stage.ts";
 
@@ -10,17 +10,33 @@ export interface DecodedStage {
   readonly paths: Paths | undefined;
   /** Returns the output for these documents, without changing them. It pays for its work through `run`. */
   readonly apply: (documents: readonly AnyDocument[], run: Evaluation) => readonly AnyDocument[];
+  /** Does the same on slots, and prepares each output in `next`. `undefined` if it cannot fill the slots of `next`. */
+  readonly inPlace?: (next: SlotSink) => Omit<SlotSink, "begin"> | undefined;
 }
 
 /**
  * Lets a stage pass the offer of a later stage on to its own input. Documents then go from their
  * pages through all these stages to the stage that groups or drops them, and none is encoded on the way.
  */
-export function passingOn(call: StageCall, stage: Stage, { paths, apply }: DecodedStage): Stage {
+export function passingOn(call: StageCall, stage: Stage, decoded: DecodedStage): Stage {
+  const { paths, apply, inPlace } = decoded;
   if (paths === undefined) return stage;
   const before = (next: DocumentSink): DocumentSink => {
     let count = 0;
+    const counting = (later: SlotSink): SlotSink | undefined => {
+      const begin = (): void => {
+        count = 0;
+        later.begin();
+      };
+      const prepare = (run: Evaluation): boolean => {
+        count++;
+        return later.prepare(run);
+      };
+      const own = inPlace?.({ slots: later.slots, begin, prepare });
+      return own && { slots: own.slots, begin, prepare: own.prepare };
+    };
     return {
+      inPlace: next.inPlace && counting(next.inPlace),
       paths: [...paths, ...next.paths],
       prepare(documents, run) {
         const output = apply(documents, run);

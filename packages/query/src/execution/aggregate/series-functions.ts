@@ -21,7 +21,7 @@ import {
   isTruthy,
 } from "../../language/expression/evaluation.ts";
 import { type Call } from "../../language/expression/operator.ts";
-import { Sum } from "../../language/expression/statistic-operators.ts";
+import { Sum } from "../../language/expression/sum.ts";
 import { type Fold, folding } from "./sliding-fold.ts";
 import {
   type Context,

@@ -1,8 +1,9 @@
-/** `$unwind`, on encoded documents and on decoded ones. */
+/** `$unwind`, on encoded documents, on decoded ones, and on slots. */
 import {
   type AnyDocument,
   type DocumentValue,
   MemberWalk,
+  Token,
   compareBytes,
   documentOf,
   encodeDocument,
@@ -21,7 +22,16 @@ import {
   isNullish,
 } from "../../language/expression/evaluation.ts";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
+import { type SlotSink } from "../../language/stored/document-sink.ts";
+import {
+  MISSING,
+  contentAt,
+  countAt,
+  isArrayToken,
+  valueEnd,
+} from "../../language/stored/encoded-values.ts";
 import { NO_MEMBER } from "../../language/stored/path-reader.ts";
+import { Slot, SlotFinder } from "../../language/stored/slots.ts";
 import { EncodedPath } from "./encoded-parts.ts";
 import { passingOn } from "./passing-on.ts";
 import { type Stage, type StageCall, type Stream, mapped } from "./stage.ts";
@@ -64,6 +74,7 @@ export function unwind(call: StageCall): Stage {
   return passingOn(call, (input) => mapped(elements(input), call.run, indexed), {
     paths: indexField === undefined ? [[...names, NO_MEMBER]] : undefined,
     apply: (some, run) => unwoundDecoded(some, names, preserves, run),
+    inPlace: (next) => unwindingSlots(next, names, preserves),
   });
 }
 
@@ -91,6 +102,43 @@ function* unwound(
     for (let position = 0n; walk.find() === "found"; position++)
       yield carryingMeta([withElement(value.subarray(walk.from, walk.to)), position]);
   }
+}
+
+/** As `unwound`, without the positions. It points the slots below the path at each element in turn. */
+function unwindingSlots(
+  next: SlotSink,
+  names: readonly string[],
+  preserves: boolean,
+): Omit<SlotSink, "begin"> | undefined {
+  const isOnPath = ({ path }: Slot): boolean =>
+    path.every((name, at) => at >= names.length || name === names[at]);
+  const inner = next.slots.filter(isOnPath);
+  // An object around the array changes with each element, so it has no stored bytes.
+  if (inner.some(({ path }) => path.length < names.length)) return undefined;
+  const finder = new SlotFinder(inner, names.length);
+  const array = new Slot(names);
+  const prepareAt = (at: number, run: Evaluation): boolean => {
+    finder.fill(array.bytes, at);
+    return next.prepare(run);
+  };
+  const prepare = (run: Evaluation): boolean => {
+    const { bytes, at: from } = array;
+    // A path through an array counts as missing here, but not in later stages.
+    if (array.isInArray) return !preserves;
+    if (from === MISSING || bytes[from] === Token.NULL) return !preserves || prepareAt(from, run);
+    if (!isArrayToken(bytes[from]!)) return prepareAt(from, run);
+    const count = countAt(bytes, from);
+    if (count === 0) return !preserves || prepareAt(MISSING, run);
+    run.spend(count);
+    for (
+      let left = count, at = contentAt(bytes, from);
+      prepareAt(at, run);
+      at = valueEnd(bytes, at)
+    )
+      if (--left === 0) return true;
+    return false;
+  };
+  return { slots: [...next.slots.filter((slot) => !isOnPath(slot)), array], prepare };
 }
 
 /** As `unwound`, without the positions. */

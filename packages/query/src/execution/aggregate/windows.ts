@@ -18,7 +18,8 @@ import { compileReshape } from "../../language/expression/reshape.ts";
 import { type SortKey, compareSortKeys, sortKeyOf } from "../../language/sort/sort-key.ts";
 import { type SortSpec } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
-import { type Accumulator, compileAccumulation, resume } from "./accumulators.ts";
+import { type Column } from "./accumulator-columns.ts";
+import { compileAccumulation } from "./accumulators.ts";
 import { type StageMemory } from "./pipeline-memory.ts";
 import { SERIES_FUNCTIONS } from "./series-functions.ts";
 import { type Fold, folding } from "./sliding-fold.ts";
@@ -221,23 +222,25 @@ function accumulating(call: Call, context: Context): WindowFunction {
         partition,
         bounds,
         stage,
-        () => new Accumulated(partition, accumulation.start(null), adjusted),
+        () => new Accumulated(partition, accumulation.newColumn(), adjusted),
       ),
   };
 }
 
 class Accumulated implements Fold<DocumentValue> {
   readonly #partition: Partition;
-  readonly #accumulator: Accumulator;
+  /** Has one group. */
+  readonly #column: Column;
   readonly #adjusted: (result: DocumentValue) => DocumentValue;
 
   constructor(
     partition: Partition,
-    accumulator: Accumulator,
+    column: Column,
     adjusted: (result: DocumentValue) => DocumentValue,
   ) {
     this.#partition = partition;
-    this.#accumulator = accumulator;
+    this.#column = column;
+    column.start(0, null);
     this.#adjusted = adjusted;
   }
 
@@ -246,19 +249,19 @@ class Accumulated implements Fold<DocumentValue> {
    * object.
    */
   get size(): number {
-    const saved = this.#accumulator.save();
+    const saved = this.#column.save(0);
     return saved.length + entriesIn(saved[0]).length;
   }
 
   add(position: number): void {
-    this.#accumulator.add(this.#partition.inputAt(position));
+    this.#column.add(0, this.#partition.inputAt(position));
   }
 
   append(later: Accumulated): void {
-    resume(this.#accumulator, later.#accumulator.save());
+    this.#column.load(0, later.#column.save(0));
   }
 
   result(): DocumentValue {
-    return this.#adjusted(this.#accumulator.result());
+    return this.#adjusted(this.#column.result(0));
   }
 }

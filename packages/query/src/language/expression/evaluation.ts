@@ -51,6 +51,8 @@ export const DECIMAL_STEPS = 128;
 export class Evaluation {
   /** The document. A `DocumentSink` changes it, so that several documents share one limit of work. */
   root: DocumentValue;
+  /** If set, they replace `root`: one for each of the compiler's `paths`, in the same order. */
+  fields: readonly { value(run: Evaluation): Value }[] | undefined = undefined;
   readonly scope: ExpressionScope;
   /** The values of the variables that the expression binds, by the numbers that the compiler gave them. */
   readonly slots: Value[] = [];

@@ -213,9 +213,14 @@ export class ExpressionCompiler implements Compiler {
   }
 
   #field(names: readonly string[]): Evaluator {
-    const evaluator: Evaluator = names.some((name) => name in Object.prototype)
-      ? (run) => follow(run.root, names, 0, run)
-      : (run) => followUninherited(run.root, names, run);
+    const position = this.#paths.size;
+    const mayBeInherited = names.some((name) => name in Object.prototype);
+    const evaluator: Evaluator = (run) => {
+      if (run.fields !== undefined) return run.fields[position]!.value(run);
+      return mayBeInherited
+        ? follow(run.root, names, 0, run)
+        : followUninherited(run.root, names, run);
+    };
     if (names.length === 0) this.#fields = "all";
     else if (this.#fields !== "all") this.#fields.add(names[0]!);
     if (names.length > 0) this.#paths.set(evaluator, names);

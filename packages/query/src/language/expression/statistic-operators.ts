@@ -1,18 +1,6 @@
 /** Accumulators as expressions: they work on their arguments, or on the elements of their only one. */
 import { Decimal128, type DocumentValue } from "@kvs/codec";
-import {
-  type NumberType,
-  type NumberValue,
-  asDouble,
-  checkedLong,
-  intOrLong,
-  isInt,
-  isNumber,
-  numberType,
-  toDecimal,
-  toDouble,
-} from "./arithmetic.ts";
-import { addDecimals, divideDecimals, doubleToDecimal } from "./decimal.ts";
+import { type NumberValue, asDouble, isNumber, toDouble } from "./arithmetic.ts";
 import {
   DECIMAL_STEPS,
   type Evaluation,
@@ -22,6 +10,7 @@ import {
   isNullish,
 } from "./evaluation.ts";
 import { type Call, type Operator, type Operators, variadic } from "./operator.ts";
+import { Sum } from "./sum.ts";
 
 export const STATISTIC_OPERATORS: Operators = {
   $sum: accumulator((values, _call, run) => sumOf(values, run).total()),
@@ -51,104 +40,6 @@ function sumOf(values: readonly Value[], run: Evaluation): Sum {
     if (isNumber(value)) sum.add(value);
   }
   return sum;
-}
-
-/**
- * A sum that loses nothing of integers, and carries the rounding errors of doubles along.
- *
- * Source: Knuth, "The Art of Computer Programming", volume 2, §4.2.2, the exact error of a sum of two.
- */
-export class Sum {
-  #count = 0;
-  #type: Exclude<NumberType, "decimal"> = "int";
-  #high = 0;
-  #low = 0;
-  /** The sum of the terms that are infinite or NaN, which would spoil the error. */
-  #special = 0;
-  #decimals: Decimal128 | undefined;
-
-  add(value: NumberValue): void {
-    this.#count++;
-    if (value instanceof Decimal128) {
-      this.#decimals = addDecimals(this.#decimals ?? toDecimal(0), value);
-    } else if (typeof value === "bigint") {
-      if (this.#type === "int") this.#type = "long";
-      const low = value % 0x1_0000_0000n;
-      this.#addDouble(Number(low));
-      this.#addDouble(Number(value - low));
-    } else {
-      if (numberType(value) === "double") this.#type = "double";
-      this.#addDouble(toDouble(value));
-    }
-  }
-
-  /** As `add`, for loops over columns. @param isDouble True if the value is a double although it may fit an int. */
-  addNumber(value: number, isDouble: boolean): void {
-    this.#count++;
-    if (isDouble || !isInt(value)) this.#type = "double";
-    this.#addDouble(value);
-  }
-
-  #addDouble(term: number): void {
-    if (!Number.isFinite(term)) {
-      this.#special += term;
-      return;
-    }
-    // The error so far joins the term first, as in MongoDB: the last digit of the sum depends on it.
-    const next = term + this.#low;
-    const sum = this.#high + next;
-    const taken = sum - this.#high;
-    const left = this.#low - (next - term);
-    if (Number.isFinite(sum)) this.#low = left + (this.#high - (sum - taken) + (next - taken));
-    this.#high = sum;
-  }
-
-  save(): DocumentValue[] {
-    return [this.#count, this.#type, this.#high, this.#low, this.#special, this.#decimals ?? null];
-  }
-
-  /** Adds the terms of the sum whose `save` gave this. */
-  load(saved: readonly DocumentValue[]): void {
-    const [count, type, high, low, special, decimals] = saved as [
-      number,
-      "int" | "long" | "double",
-      number,
-      number,
-      number,
-      Decimal128 | null,
-    ];
-    if (this.#count === 0) [this.#high, this.#low] = [high, low];
-    else for (const term of [high, low]) this.#addDouble(term);
-    this.#count += count;
-    this.#special += special;
-    if (this.#type === "int" || type === "double") this.#type = type;
-    if (decimals !== null)
-      this.#decimals =
-        this.#decimals === undefined ? decimals : addDecimals(this.#decimals, decimals);
-  }
-
-  total(): NumberValue {
-    if (this.#decimals !== undefined) return this.#asDecimal(this.#decimals);
-    if (this.#type === "double") return asDouble(this.#asDouble());
-    const exact = checkedLong(BigInt(this.#high) + BigInt(this.#low));
-    if (exact === undefined) return this.#asDouble();
-    return this.#type === "int" ? intOrLong(exact) : exact;
-  }
-
-  average(): DocumentValue {
-    if (this.#count === 0) return null;
-    if (this.#decimals === undefined) return asDouble(this.#asDouble() / this.#count);
-    return divideDecimals(this.#asDecimal(this.#decimals), toDecimal(this.#count));
-  }
-
-  #asDouble(): number {
-    return this.#special === 0 ? this.#high : this.#special;
-  }
-
-  #asDecimal(decimals: Decimal128): Decimal128 {
-    const high = doubleToDecimal(this.#special === 0 ? this.#high : this.#special, 34);
-    return addDecimals(decimals, addDecimals(high, doubleToDecimal(this.#low, 34)));
-  }
 }
 
 function extreme(sign: 1 | -1): Operator {

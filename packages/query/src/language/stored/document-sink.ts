@@ -4,7 +4,9 @@ import { type Evaluation, type ExpressionScope } from "../expression/evaluation.
 import { type ExternalSorter, sizeOf } from "../sort/external-sorter.ts";
 import { sortKeyOf } from "../sort/sort-key.ts";
 import { type SortSpec } from "../sort/sort-spec.ts";
-import { PathReader, type Paths } from "./path-reader.ts";
+import { MISSING } from "./encoded-values.ts";
+import { PathReader, type Paths, WALKED_BYTES_MAX } from "./path-reader.ts";
+import { Slot, SlotFinder } from "./slots.ts";
 import { TrialEvaluation, WorkLimit } from "./work-limit.ts";
 
 /**
@@ -26,6 +28,18 @@ export interface DocumentSink {
   prepare(documents: readonly AnyDocument[], run: Evaluation): boolean;
   /** Takes the documents that `prepare` has just accepted. */
   commit(): void;
+  /** Takes the place of `prepare`, if every stage between the query and the sink has it. */
+  readonly inPlace?: SlotSink | undefined;
+}
+
+/** Prepares documents that are not decoded. */
+export interface SlotSink {
+  /** The caller points them at the values of each document. */
+  readonly slots: readonly Slot[];
+  /** Begins the next stored document, and forgets what was prepared. */
+  begin(): void;
+  /** As `DocumentSink.prepare`, for one more document: the one that the slots show. */
+  prepare(run: Evaluation): boolean;
 }
 
 /** Returns a function that offers the stored document in [from, to) to a sink, and returns whether it was taken. */
@@ -35,22 +49,46 @@ export function feeding(
   budget: TurnBudget | undefined,
 ): (bytes: Uint8Array, from: number, to: number) => boolean {
   const work = new WorkLimit(budget);
-  const reader = new PathReader(sink.paths);
   const run = new TrialEvaluation(scope, work);
-  const only: AnyDocument[] = [{}];
+  const prepare =
+    sink.inPlace === undefined
+      ? preparingDecoded(sink, run, work)
+      : preparingInPlace(sink.inPlace, run);
   return (bytes, from, to) => {
     if (run.hasFailed || !work.begin() || !work.spendOnWalk(to - from)) return false;
-    const document = reader.readInPlace(bytes, from, to);
-    if (!work.spend(reader.decodedBytes) || document === undefined) return false;
-    only[0] = document;
     try {
-      if (!sink.prepare(only, run)) return false;
+      if (!prepare(bytes, from, to)) return false;
     } catch (error) {
       run.noteError(error);
       return false;
     }
     sink.commit();
     return true;
+  };
+}
+
+type Prepare = (bytes: Uint8Array, from: number, to: number) => boolean;
+
+function preparingDecoded(sink: DocumentSink, run: Evaluation, work: WorkLimit): Prepare {
+  const reader = new PathReader(sink.paths);
+  const only: AnyDocument[] = [{}];
+  return (bytes, from, to) => {
+    const document = reader.readInPlace(bytes, from, to);
+    if (!work.spend(reader.decodedBytes) || document === undefined) return false;
+    only[0] = document;
+    return sink.prepare(only, run);
+  };
+}
+
+function preparingInPlace(sink: SlotSink, run: Evaluation): Prepare {
+  const id = sink.slots.some(({ path }) => path[0] === "_id") ? new Slot(["_id"]) : undefined;
+  const finder = new SlotFinder(id === undefined ? sink.slots : [...sink.slots, id]);
+  return (bytes, from, to) => {
+    if (to - from > WALKED_BYTES_MAX) return false;
+    finder.fill(bytes, from);
+    if (id?.at === MISSING) return false; // a string `_id` is only in the row's key
+    sink.begin();
+    return sink.prepare(run);
   };
 }
 

@@ -18,6 +18,7 @@ import {
   nameEnd,
   valueEnd,
 } from "./encoded-values.ts";
+import type { Slot } from "./slots.ts";
 
 /** The paths that something reads of a document, each as its names. */
 export type Paths = readonly (readonly string[])[];
@@ -130,12 +131,15 @@ export class PathReader {
 }
 
 /** One name in the tree of the paths. */
-class Branch {
+export class Branch {
   readonly name: string;
   readonly encodedName: Uint8Array;
   readonly members: Branch[] = [];
   /** Whether the value is decoded with all its members. */
   isWhole = false;
+  /** In a `SlotFinder`, the slots whose paths end here, and those whose paths go on. */
+  readonly endingSlots: Slot[] = [];
+  readonly passingSlots: Slot[] = [];
   #byName: Map<string, Branch> | undefined;
 
   constructor(name: string) {
@@ -148,7 +152,7 @@ class Branch {
     const name = names[at];
     // A name such as "0" may stand for an element, and then the rest of the path applies one level higher.
     if (name === undefined || (at > 0 && indexOfName(name) >= 0)) this.isWhole = true;
-    else this.#memberNamed(name).add(names, at + 1);
+    else this.memberNamed(name).add(names, at + 1);
   }
 
   /** Returns the member whose name is in [from, to). */
@@ -160,7 +164,8 @@ class Branch {
     return undefined;
   }
 
-  #memberNamed(name: string): Branch {
+  /** Returns the member with this name, which it adds if there is none. */
+  memberNamed(name: string): Branch {
     const known = this.#byName
       ? this.#byName.get(name)
       : this.members.find((each) => each.name === name);

@@ -5,7 +5,7 @@ import { AT_ONCE_WORK_MAX } from "../filter/sliced-filter.ts";
 /** The work between two readings of the clock. A scan with one plain condition does so much in eight of its steps. */
 const SLICE_WORK: number = 512 << 10;
 /** The work of one step of an expression. */
-const STEP_WORK = 16;
+export const STEP_WORK = 16;
 
 /**
  * Whether queries evaluate stored bytes. Turning off `short-document` leaves them only the code for

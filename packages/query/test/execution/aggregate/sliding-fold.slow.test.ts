@@ -3,7 +3,7 @@ import { Decimal128, type DocumentObject, Double } from "@kvs/codec";
 import { createRandom, pick } from "@kvs/env/internal";
 import { type Collection } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
-import { Sum } from "../../../src/language/expression/statistic-operators.ts";
+import { Sum } from "../../../src/language/expression/sum.ts";
 import { newStorage, withDatabase } from "../../fixture.ts";
 
 const ROWS = 180;

@@ -5,6 +5,7 @@ import { ExecutorCollection, hostedExecutor } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { repeats, seeds } from "../../../../../tools/toolchain/seeds.ts";
+import { GroupTable } from "../../../src/execution/aggregate/group.ts";
 import { PipelineRun } from "../../../src/execution/aggregate/pipeline-run.ts";
 import { openDatabase } from "../../../src/index.ts";
 import { ExternalSorter } from "../../../src/language/sort/external-sorter.ts";
@@ -71,23 +72,33 @@ function drawPipeline(random: Random): object[] {
     ]);
   const passing = (): object =>
     pick<object>(random, [
-      { $unwind: { path: field(), preserveNullAndEmptyArrays: random.chance(0.5) } },
+      unwind(),
       { $match: drawFilter(random) },
       { $set: { [pick(random, ["a", "b.x", "a.y"])]: { $ifNull: [expression(), "$$REMOVE"] } } },
       { $project: { [path()]: 1, [pick(random, ["c", "b.y"])]: { $type: field() } } },
       { $unset: path() },
       { $replaceWith: { a: field(), b: field() } },
     ]);
-  const inputs = { sum: { $sum: field() }, all: { $push: expression() }, last: { $last: field() } };
+  const inputs = {
+    sum: { $sum: field() },
+    all: { $push: expression() },
+    last: { $last: field() },
+    set: { $addToSet: field() },
+  };
+  const unwind = (): object => ({
+    $unwind: { path: field(), preserveNullAndEmptyArrays: random.chance(0.5) },
+  });
   const ending = pick<object[]>(random, [
     [{ $group: { _id: expression(), ...inputs } }],
     [{ $group: { _id: null, ratio: { $max: { $divide: [1, field()] } } } }],
     [{ $count: "n" }],
+    [{ $sortByCount: field() }],
     [{ $set: { 7: field(), [pick(random, ["_id", "c", "a.x"])]: expression(), b: field() } }],
     [{ $sort: { [path()]: pick(random, [1, -1]) } }, { $limit: 1 + random.below(5) }],
     [{ $match: drawFilter(random) }],
   ]);
-  return [...Array.from({ length: random.below(4) }, passing), ...ending];
+  const before = random.chance(0.3) ? unwind : passing;
+  return [...Array.from({ length: random.below(4) }, before), ...ending];
 }
 
 function drawRequest(random: Random): (things: Things) => Promise<unknown> {
@@ -102,7 +113,7 @@ function drawRequest(random: Random): (things: Things) => Promise<unknown> {
     (things) => things.distinct(path, filter),
     ...Array.from(
       { length: 4 },
-      () => (things: Things) => things.aggregate(pipeline, EXACT).toArray(),
+      () => (things: Things) => things.aggregate(pipeline, { ...EXACT, ...collation }).toArray(),
     ),
   ]);
 }
@@ -173,6 +184,59 @@ test("a $group behind $unwind, $set and $match reads no document outside its pag
     expect(groups).toMatchObject([{ sum: 1336 }, { sum: 1332 }, { sum: 1332 }]);
     expect(stages.map((stage) => stage.documentsReturned)).toEqual([2000, 2000, 1000, 3]);
   }));
+
+test.each([undefined, { locale: "en", strength: 2 }])(
+  "a $group behind $unwind decodes no document, and each distinct key once, under the collation %j",
+  (collation) =>
+    withThings(ORDERS, false, async (things) => {
+      const pipeline = [
+        { $unwind: "$items" },
+        { $group: { _id: "$items.sku", sum: { $sum: { $multiply: ["$items.count", 2] } } } },
+      ];
+      using read = vi.spyOn(PathReader.prototype, "read");
+      using groupOf = vi.spyOn(GroupTable.prototype, "groupOf");
+
+      const groups = await things.aggregate(pipeline, collation && { collation }).toArray();
+
+      expect(groups).toMatchObject([{ sum: 2004 }, { sum: 1998 }, { sum: 1998 }]);
+      expect(read).not.toHaveBeenCalled();
+      expect(groupOf).toHaveBeenCalledTimes(3);
+    }),
+);
+
+test("$group finds the groups of many keys, long keys, and keys that differ only in where a field is missing", () => {
+  const keys = Array.from({ length: 1500 }, (_, n) => "k".repeat(n % 300) + n);
+  const documents = [...keys, ...keys].flatMap((key) => [{ a: key }, { b: key }]);
+  return withThings(documents, false, async (things) => {
+    const pipeline = [
+      { $group: { _id: { a: "$a", b: "$b" }, size: { $sum: 1 } } },
+      { $group: { _id: "$size", groups: { $sum: 1 } } },
+    ];
+
+    expect(await things.aggregate(pipeline).toArray()).toEqual([{ _id: 2, groups: 3000 }]);
+  });
+});
+
+test.each(seeds(1))("$min and $max give the first value of $minN and $maxN, seed %i", (seed) => {
+  const random = createRandom(seed);
+  const values = [...SCALARS, Infinity, -Infinity, -3, 7.5, 2n ** 60n];
+  const documents = Array.from({ length: 900 }, (_, n) => ({
+    _id: n,
+    group: n % 300,
+    value: pick(random, values),
+  }));
+  return withThings(documents, false, async (things) => {
+    const one = { input: "$value", n: 1 };
+    const options = { ...EXACT, collation: { locale: "en", strength: 2 } };
+    const grouped = (min: object, max: object, ...after: object[]): Promise<unknown> =>
+      things.aggregate([{ $group: { _id: "$group", min, max } }, ...after], options).toArray();
+    const [min, max] = ["$min", "$max"].map((list) => ({ $ifNull: [{ $first: list }, null] }));
+
+    expect(await grouped({ $min: "$value" }, { $max: "$value" })).toStrictEqual(
+      await grouped({ $minN: one }, { $maxN: one }, { $set: { min, max } }),
+    );
+  });
+});
 
 test("a sort with a limit is given few of the documents that come too late, also with string ids", () =>
   withThings(

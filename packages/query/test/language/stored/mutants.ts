@@ -1,0 +1,22 @@
+/** Deliberate bugs of the evaluation on stored bytes, and the tests that notice them. How to add one: tools/mutants/README.md. */
+const SOURCES = "packages/query/src";
+const SINKS = "packages/query/test/language/stored/document-sink.slow.test.ts";
+
+export const mutants = [
+  {
+    id: "stored.key-omits-missing-field",
+    breaks: "documents that have one value in different fields fall into one group",
+    file: `${SOURCES}/language/stored/encoded-keys.ts`,
+    find: "target[end++] = MISSING_TOKEN;",
+    replace: "target[end] = MISSING_TOKEN;",
+    tests: { [SINKS]: "where a field is missing" },
+  },
+  {
+    id: "stored.slot-keeps-previous-value",
+    breaks: "a document that lacks a field is grouped with the value at the previous one's offset",
+    file: `${SOURCES}/language/stored/slots.ts`,
+    find: "slot.at = MISSING;",
+    replace: "",
+    tests: { [SINKS]: "where a field is missing" },
+  },
+];
