@@ -25,6 +25,8 @@ export class ValueFilter {
   testedBytes = 0;
   /** A meaningless value that keeps the compiler from removing the reads in `#prefetch`. */
   prefetched = 0;
+  /** The slot of the value that the predicate is testing, or -1 if it does not lie in a leaf. */
+  slot = -1;
   readonly #high: number;
   readonly #low: number;
   readonly #keeps: (bytes: Uint8Array, from: number, to: number) => boolean;
@@ -62,13 +64,14 @@ export class ValueFilter {
       if ((info & INFO_OVERFLOW) !== 0) return slot;
       const length = u8[cell + VERSION_BYTES]! | (u8[cell + VERSION_BYTES + 1]! << 8);
       const valueAt = cell + LEAF_REST_OFFSET + restLength(info);
-      if (this.keeps(u8, valueAt, length)) return slot;
+      if (this.keeps(u8, valueAt, length, slot)) return slot;
     }
     return to;
   }
 
   /** Returns whether one value passes the predicate, and updates the counters. */
-  keeps(bytes: Uint8Array, from: number, length: number): boolean {
+  keeps(bytes: Uint8Array, from: number, length: number, slot = -1): boolean {
+    this.slot = slot;
     this.testedBytes += length;
     if (this.#keeps(bytes, from, from + length)) return true;
     this.droppedCount++;

@@ -19,6 +19,10 @@ export interface ByteWriterOptions {
   readonly initialBytes?: number;
   /** Longest output. Default: `WRITER_MAX_BYTES`. */
   readonly maxBytes?: number;
+  /** Internal to KVS. Supplies the buffers, and gets back those that the writer has outgrown. */
+  readonly pool?:
+    | { take(bytes: number): Uint8Array; giveBack(buffer: Uint8Array): void }
+    | undefined;
 }
 
 /**
@@ -34,6 +38,7 @@ export interface ByteWriterOptions {
 export class ByteWriter {
   readonly #maxBytes: number;
   readonly #initialBytes: number;
+  readonly #pool: ByteWriterOptions["pool"];
   #bytes: Uint8Array;
   #position = 0;
 
@@ -42,7 +47,8 @@ export class ByteWriter {
     this.#initialBytes = Math.min(options.initialBytes ?? 256, this.#maxBytes);
     assert(Number.isSafeInteger(this.#maxBytes), "the limit is an integer");
     assert(this.#initialBytes >= 1, "a writer has room for at least one byte");
-    this.#bytes = new Uint8Array(this.#initialBytes);
+    this.#pool = options.pool;
+    this.#bytes = this.#allocate(this.#initialBytes);
   }
 
   /** The number of bytes written, which is also the offset of the next byte. */
@@ -262,9 +268,14 @@ export class ByteWriter {
     if (needed <= this.#bytes.length) return;
     if (needed > this.#maxBytes) throw this.#tooLarge(needed);
     const wanted = Math.max(this.#bytes.length * 2, needed + SPARE_BYTES);
-    const grown = new Uint8Array(Math.min(wanted, this.#maxBytes));
+    const grown = this.#allocate(Math.min(wanted, this.#maxBytes));
     grown.set(this.#bytes.subarray(0, this.#position));
+    this.#pool?.giveBack(this.#bytes);
     this.#bytes = grown;
+  }
+
+  #allocate(bytes: number): Uint8Array {
+    return this.#pool?.take(bytes) ?? new Uint8Array(bytes);
   }
 
   #tooLarge(neededBytes: number): Error {

@@ -30,11 +30,14 @@ export interface ByteStream {
    * Queues bytes. They are sent by the end of this event loop turn, without waiting for more data.
    *
    * @param bytes At least 1 byte. The stream takes ownership of the buffer.
+   * @param onSent Ends that ownership. It is called at most once, perhaps within this call, when the
+   *   stream no longer reads these bytes or those of earlier writes. A stream that closes first may
+   *   never call it.
    * @returns `false` once `bufferedBytes` exceeds `SEND_BUFFER_BYTES`; stop writing until `drained`
    *   is called. Above `SEND_BUFFER_MAX_BYTES`, the stream closes with the reason `overflow`. On a
    *   closed stream, `write` does nothing and returns `false`.
    */
-  write(bytes: Uint8Array): boolean;
+  write(bytes: Uint8Array, onSent?: () => void): boolean;
   /** Stops delivering data. Backpressure soon stops the peer from writing. */
   pause(): void;
   resume(): void;

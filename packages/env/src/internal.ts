@@ -1,5 +1,6 @@
 /** The public names, and those for the other packages of KVS, which may change in any release. */
 export * from "./index.ts";
+export { BufferPool } from "./buffer-pool.ts";
 export {
   argumentError,
   badArgument,

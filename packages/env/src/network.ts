@@ -444,6 +444,11 @@ export interface HttpResponse {
   readonly headers?: ReadonlyMap<string, string>;
   readonly body?: Uint8Array;
   /**
+   * Called at most once, when the network no longer reads `body`, so that its buffer can be reused.
+   * It may never be called if the socket closes first.
+   */
+  readonly onSent?: (() => void) | undefined;
+  /**
    * A streamed body, which a handler may return instead of `body`. `Network.request` reads the
    * whole stream, and returns it as `body`.
    */

@@ -50,6 +50,7 @@ export type MemoryPoolName =
   | "httpBodies"
   | "longReads"
   | "rewrites"
+  | "replyBuffers"
   | "embeddedSorts";
 
 export type SlotPoolName =
@@ -145,6 +146,15 @@ export const POOLS: Readonly<Record<PoolName, Pool>> = {
   longReads: { unit: "bytes", fraction: 1 / 4, whenFull: "wait" },
   /** Long values that autocommit writes have read. `RewriteMemory` charges request memory too. */
   rewrites: { unit: "bytes", fraction: 1 / 2, whenFull: "wait" },
+  // The upper bound is one full batch of a MongoDB driver, and the shorter buffers that begin it.
+  /** The idle buffers of each gateway's `BufferPool`. */
+  replyBuffers: {
+    unit: "bytes",
+    fraction: 1 / 16,
+    sizeMax: 20 << 20,
+    size: 20 << 20,
+    whenFull: "drop",
+  },
   /** The queries of a process that has no request memory. */
   embeddedSorts: { unit: "bytes", size: 64 << 20, whenFull: "spill" },
 

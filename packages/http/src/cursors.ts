@@ -9,6 +9,7 @@ import {
   decodeExactInto,
 } from "@kvs/codec/internal";
 import {
+  BufferPool,
   type CancelSignal,
   type Environment,
   Semaphore,
@@ -29,6 +30,7 @@ import {
   type GatewayUse,
   type HttpCaller,
   OpenBatches,
+  type ResultSink,
   protocolError,
   tooLateForHttp,
 } from "@kvs/protocol/internal";
@@ -75,6 +77,8 @@ interface OpenCursor {
   readonly show: Show<never>;
   readonly form: ExtendedJson;
   readonly pageSize: number;
+  /** Holds the page that is being filled, which is the sink of the cursor's results. */
+  readonly filling: { page: JsonPage | undefined };
 }
 
 interface WaitingCursor extends Held {
@@ -87,10 +91,12 @@ export class Cursors {
   /** Each cursor that waits holds a slot. */
   readonly #slots = new Semaphore("httpCursors");
   readonly held: Holdings<WaitingCursor>;
+  readonly buffers: BufferPool;
 
   constructor(environment: Environment) {
     this.#environment = environment;
     this.held = new Holdings(environment.random);
+    this.buffers = new BufferPool(environment.memory?.limitBytes);
   }
 
   /** Answers with the first page of what `open` gives. */
@@ -105,14 +111,18 @@ export class Cursors {
       CURSOR_BATCH_DEFAULT) as number;
     const use = await caller.open(call.databaseName);
     const charge = exchange.newCursorCharge?.();
+    const filling: OpenCursor["filling"] = { page: undefined };
+    const results: ResultSink = {
+      take: (bytes, from, to, id) => filling.page!.take(bytes, from, to, id),
+    };
     let batches: Batches<T>;
     try {
-      batches = new OpenBatches(open({ onCursorClosed: () => charge?.release() }));
+      batches = new OpenBatches(open({ results, onCursorClosed: () => charge?.release() }));
     } catch (error) {
       use.release();
       throw error;
     }
-    const cursor = { caller, use, batches, charge, show, form: call.form, pageSize };
+    const cursor = { caller, use, batches, charge, show, form: call.form, pageSize, filling };
     return this.#page(call.asked, cursor, true);
   }
 
@@ -125,9 +135,10 @@ export class Cursors {
   }
 
   async #page({ exchange }: Asked, cursor: OpenCursor, isNew: boolean): Promise<Reply> {
-    const { batches, show, form, pageSize } = cursor;
+    const { batches, show, form, pageSize, filling } = cursor;
     const { clock } = this.#environment;
-    const page = new JsonPage(form);
+    const page = new JsonPage(form, this.buffers);
+    filling.page = page;
     let id: string | null = null;
     try {
       for (;;) {
@@ -143,6 +154,7 @@ export class Cursors {
         break;
       }
     } finally {
+      filling.page = undefined;
       if (id === null) await close(cursor);
     }
     return page.finish({ cursor: id });

@@ -16,6 +16,8 @@ export interface Reply extends Tagged {
   readonly status?: number;
   /** JSON. As bytes, it already ends with a line break. */
   readonly body?: string | Uint8Array;
+  /** As `HttpResponse.onSent`. */
+  readonly onSent?: () => void;
   readonly stream?: HttpBodyStream;
   /** Whether `version` is that of the commit, and the body holds nothing else. */
   readonly isCommit?: boolean;
@@ -87,5 +89,5 @@ export function responseOf(reply: Reply): HttpResponse {
   if (body === undefined) return { status: status ?? 204, headers };
   headers.set("content-type", "application/json");
   const bytes = typeof body === "string" ? encodeUtf8(`${body}\n`) : body;
-  return { status: status ?? 200, headers, body: bytes };
+  return { status: status ?? 200, headers, body: bytes, onSent: reply.onSent };
 }

@@ -26,6 +26,7 @@ import {
   toKvsError,
 } from "@kvs/protocol/internal";
 import type { Command, CommandBody, Reply } from "./command.ts";
+import { batchIn } from "./commands/cursors.ts";
 import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";
 import { TrackedCommand } from "./commands/operations.ts";
@@ -286,7 +287,9 @@ export class Connection {
       if (!isKvsError(error)) throw error;
       bytes = writeReply(request, errorReply(error));
     }
-    if (Array.isArray(bytes)) return this.#writePieces(bytes);
+    const batch = batchIn(reply);
+    if (Array.isArray(bytes)) return this.#writePieces(bytes, () => batch?.release());
+    batch?.release(); // `writeReply` has copied it
     return bytes instanceof Promise
       ? bytes.then((packed) => this.#write(packed))
       : this.#write(bytes);
@@ -297,10 +300,10 @@ export class Connection {
     return this.#client.send(bytes);
   }
 
-  #writePieces(pieces: readonly Uint8Array[]): Promise<void> | undefined {
+  #writePieces(pieces: readonly Uint8Array[], onSent: () => void): Promise<void> | undefined {
     if (this.#client.sendPieces === undefined) return this.#write(concatBytes(pieces));
     this.#deps.handlers.status.countSent(pieces.reduce((bytes, { length }) => bytes + length, 0));
-    return this.#client.sendPieces(pieces);
+    return this.#client.sendPieces(pieces, onSent);
   }
 
   #answer(request: Request, name: string): Soon<Reply> {

@@ -4,6 +4,14 @@ const CONNECTION = "packages/mongodb/test/connection.slow.test.ts";
 /** Deliberate bugs of the gateway's listener, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [
   {
+    id: "mongodb.reply-buffer-reused-early",
+    breaks: "the buffers of a batch are reused once its first piece is sent",
+    file: "packages/server/src/gateway/metered-stream.ts",
+    find: "leftBytes === 0 ? onSent : undefined",
+    replace: "onSent",
+    tests: { "packages/mongodb/test/reply-buffers.slow.test.ts": "a batch arrives unchanged" },
+  },
+  {
     id: "mongodb.listener-no-guards",
     breaks: "commands of the gateway pass no guards",
     file: "packages/server/src/gateway/gateway-login.ts",

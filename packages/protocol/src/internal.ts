@@ -98,7 +98,7 @@ export { findingsOfCopy } from "./data/verification.ts";
 export { authorized } from "./executors/authorized.ts";
 export { exactReads } from "./executors/exact-reads.ts";
 export { OpenBatches, type RequestMethods, ownedAnswer } from "./executors/executor.ts";
-export { type MemoryLimits } from "./executors/request-scope.ts";
+export { type MemoryLimits, type ResultSink } from "./executors/request-scope.ts";
 export { PassedTransaction } from "./executors/passed-transaction.ts";
 export { TracedExecutor } from "./executors/traced-executor.ts";
 export { notUnderRules, requireUnderRules } from "./executors/under-rules.ts";

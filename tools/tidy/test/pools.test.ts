@@ -300,7 +300,7 @@ const SHARED: readonly SharedPool[] = [
 ];
 
 /** Rows that have only one owner: a subject, or an embedded database. */
-const UNSHARED_ROWS = ["subjectQueries", "embeddedSorts"];
+const UNSHARED_ROWS = ["subjectQueries", "embeddedSorts", "replyBuffers"];
 
 /** Bounds that need no share, each with the reason. */
 const NO_POOL: Readonly<Record<Place, string>> = {

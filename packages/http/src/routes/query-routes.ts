@@ -311,7 +311,7 @@ async function pageByToken(call: Call, members: Members): Promise<Reply> {
     await batches.close();
   }
   const { next = null } = objectOf(found.pop()!);
-  const page = new JsonPage(call.form);
+  const page = new JsonPage(call.form, call.asked.services.cursors.buffers);
   for (const document of found) page.addDocument(document);
   return page.finish({ cursor: null, next });
 }

@@ -12,6 +12,7 @@
  */
 import { DOCUMENT_MAX_BYTES, isShortDocument } from "@kvs/codec/internal";
 import {
+  BufferPool,
   type CancelSignal,
   EngineTurns,
   type Environment,
@@ -33,6 +34,7 @@ import {
   type GatewayCursorContext,
   type RequestContext,
   type RequestOf,
+  type ResultSink,
 } from "@kvs/protocol/internal";
 import type { Command, Reply, Scope } from "../command.ts";
 import { ServerParameters } from "../parameters.ts";
@@ -57,6 +59,8 @@ export interface CursorOptions {
   readonly isSingleBatch?: boolean | undefined;
   /** `noCursorTimeout`. */
   readonly isLongLived?: boolean | undefined;
+  /** Whether its documents are the unchanged results of its request, so that a sink may take them. */
+  readonly takesResults?: boolean;
   /** Its batches, if it is a change stream or a tailable cursor. */
   readonly stream?: Stream;
 }
@@ -75,6 +79,7 @@ export class Cursors {
   readonly #limits: CursorLimits;
   readonly #environment: Environment;
   readonly #turns: Turns;
+  readonly #buffers: BufferPool;
   readonly #open = new FreshMap<bigint, Cursor>();
   #isClosed = false;
 
@@ -87,6 +92,7 @@ export class Cursors {
       () => parameters.values.cursorTimeoutMillis,
     );
     this.#limits = new CursorLimits(environment);
+    this.#buffers = new BufferPool(environment.memory?.limitBytes);
   }
 
   get count(): number {
@@ -110,8 +116,12 @@ export class Cursors {
     begin: (context: RequestContext) => Soon<Batches<FoundDocument>>,
   ): Promise<Reply> {
     const id = this.#newId();
+    const results: ResultSink = {
+      take: (bytes, from, to, key) => cursor.take(bytes, from, to, key),
+    };
     const context: GatewayCursorContext = {
       ...contextOfCursor(scope),
+      results: options.takesResults === true ? results : undefined,
       // A stream reads nothing ahead, and opens and closes the cursors of its steps itself.
       onCursorClosed: (killedFor) => {
         if (options.stream === undefined) void this.#open.get(id)?.lose(killedFor ?? killed());
@@ -134,6 +144,7 @@ export class Cursors {
       transactionEnd: scope.transactionEnd,
       limits: this.#limits,
       turns: this.#turns,
+      buffers: this.#buffers,
       onEnd: () => {
         this.#open.delete(id);
         this.lifetimes.remove(cursor);
@@ -272,6 +283,13 @@ export class Cursors {
   }
 }
 
+/** Returns the batch in the reply of a cursor, which the connection releases when it is sent. */
+export function batchIn(reply: Reply): FoundBatch | undefined {
+  const cursor = reply["cursor"] as Reply | undefined;
+  const batch = cursor?.["firstBatch"] ?? cursor?.["nextBatch"];
+  return batch instanceof FoundBatch ? batch : undefined;
+}
+
 function contextOfCursor({ context }: Scope): RequestContext {
   return { ...context, deadlineMs: undefined, signal: undefined };
 }
@@ -306,10 +324,11 @@ interface CursorFacts extends CursorOptions {
   readonly transactionEnd: CancelSignal | undefined;
   readonly limits: CursorLimits;
   readonly turns: Turns;
+  readonly buffers: BufferPool;
   readonly onEnd: () => void;
 }
 
-class Cursor implements BoundedCursor {
+class Cursor implements BoundedCursor, ResultSink {
   readonly facts: CursorFacts;
   isBusy = false;
   isEnded = false;
@@ -322,6 +341,8 @@ class Cursor implements BoundedCursor {
   /** The latest step of `#batches`, and how many of its documents were given out. */
   #step: Batch<FoundDocument> = { items: [], isEnd: false };
   #used = 0;
+  /** The batch that is being made, and the number of documents that it may have. */
+  #filling: { readonly batch: FoundBatch; readonly count: number } | undefined;
   /** The memory of the batch that is being made. */
   #batchMemory: Reservation | undefined;
   /** The memory of a long document of the latest step. */
@@ -382,8 +403,14 @@ class Cursor implements BoundedCursor {
     }
   }
 
+  take(bytes: Uint8Array, from: number, to: number, id: string | undefined): boolean {
+    const { batch, count } = this.#filling!;
+    return batch.length < count && batch.take(bytes, from, to, id);
+  }
+
   #endBatch(): void {
     this.isBusy = false;
+    this.#filling = undefined;
     this.#batchMemory?.release();
     this.#chargeStep(0);
     if (this.#lostFor !== undefined && !this.isEnded) void this.#empty();
@@ -425,8 +452,9 @@ class Cursor implements BoundedCursor {
 
   /** Reads one document ahead, so that the last batch says that it is the last. */
   async #fill(count: number): Promise<FoundBatch> {
-    const { turns } = this.facts;
-    const batch = new FoundBatch(DOCUMENT_MAX_BYTES);
+    const { turns, buffers } = this.facts;
+    const batch = new FoundBatch(DOCUMENT_MAX_BYTES, buffers);
+    this.#filling = { batch, count };
     this.#batchMemory = this.#environment.memory?.charge(0, this.facts.shareOwner);
     while (!this.isEnded) {
       const { items, isEnd } = this.#step;
@@ -450,9 +478,9 @@ class Cursor implements BoundedCursor {
 
   /** Nothing is read ahead or left over: the resume token would be past it. */
   async #takeStep(count: number): Promise<FoundBatch> {
-    const { turns } = this.facts;
-    const batch = new FoundBatch(Number.POSITIVE_INFINITY);
+    const { turns, buffers } = this.facts;
     this.#step = await this.#batches.next(count, CURSOR_BATCH_BYTES);
+    const batch = new FoundBatch(Number.POSITIVE_INFINITY, buffers);
     const events = this.#step.items;
     this.#used = events.length;
     while (batch.length < events.length) {
@@ -473,6 +501,7 @@ class Cursor implements BoundedCursor {
     const wanted = Math.min(count - length + 1, CURSOR_BATCH_DEFAULT);
     this.#step = await this.#batches.next(wanted, CURSOR_BATCH_BYTES);
     this.#used = 0;
+    this.#batchMemory?.resize(this.#filling!.batch.byteLength); // a sink may have taken documents
     // Only the last document of a step can be long. Its conversion takes many turns, and as much memory again.
     const lastBytes = this.#step.items.at(-1)?.data.length ?? 0;
     this.#chargeStep(lastBytes >= CURSOR_BATCH_BYTES ? 2 * lastBytes : 0);

@@ -62,7 +62,9 @@ export function find(
   if (members.flag("tailable") === true)
     return findTailable(command, scope, cursors, { options, parts });
   const start = (request: RequestOf<"find" | "aggregate">): Promise<Reply> =>
-    cursors.start(command, scope, options, (context) => scope.executor.execute(request, context));
+    cursors.start(command, scope, { ...options, takesResults: true }, (context) =>
+      scope.executor.execute(request, context),
+    );
   if (collection === PROFILE_COLLECTION)
     return profiler.request(command, scope, pipelineOf(members, parts)).then(start);
   const request = { type: "find", collection, query: queryOf(members, members, parts) } as const;

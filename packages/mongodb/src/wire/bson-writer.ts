@@ -1,5 +1,6 @@
 /** The values of a reply as BSON. */
 import { ByteWriter, type DocumentValue, Double, Timestamp, encodeDocument } from "@kvs/codec";
+import { type BufferPool } from "@kvs/env/internal";
 import { Encoded } from "@kvs/protocol";
 import type { Reply } from "../command.ts";
 import { Bson, MESSAGE_MAX_BYTES } from "./bson-element.ts";
@@ -15,20 +16,18 @@ export class BsonDocument {
 }
 
 /** An array whose elements are in BSON already. */
-export class BsonArray {
-  /** The number of elements. */
-  length = 0;
+export abstract class BsonArray {
   /** The elements with their types and names. No piece is empty. */
-  readonly pieces: Uint8Array[] = [];
+  abstract readonly pieces: readonly Uint8Array[];
   /** The length of all pieces. */
-  byteLength = 0;
+  abstract readonly byteLength: number;
 }
 
 /** BSON's deprecated type as a value of a reply. No document holds it. */
 export const BSON_UNDEFINED: symbol = Symbol("undefined");
 
 /** From this length on, sending the pieces of an array one by one costs less than copying them. */
-const UNCOPIED_BYTES_MIN: number = 256 << 10;
+const UNCOPIED_BYTES_MIN: number = 64 << 10;
 /** The type, the digits of the index, and their zero. */
 const ELEMENT_HEAD_BYTES_MAX = 12;
 
@@ -48,8 +47,8 @@ export class BsonWriter {
   /** The long array of a reply, and the offset in `output` at which its pieces belong. */
   #uncopied: { readonly array: BsonArray; readonly at: number } | undefined;
 
-  constructor(initialBytes: number) {
-    this.output = new ByteWriter({ initialBytes, maxBytes: MESSAGE_MAX_BYTES });
+  constructor(initialBytes: number, pool?: BufferPool) {
+    this.output = new ByteWriter({ initialBytes, maxBytes: MESSAGE_MAX_BYTES, pool });
     this.stored = new StoredConverter(this.output);
   }
 

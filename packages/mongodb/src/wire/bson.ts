@@ -1,7 +1,12 @@
 /** Whole documents, from BSON to the stored encoding and back. */
-import { ByteSlabs, SHORT_LIVED_SLAB_BYTES, type Turns } from "@kvs/codec/internal";
-import { type Soon } from "@kvs/env";
-import { type FoundDocument } from "@kvs/protocol";
+import {
+  ByteSlabs,
+  type ByteWriter,
+  SHORT_LIVED_SLAB_BYTES,
+  type Turns,
+} from "@kvs/codec/internal";
+import { type BufferPool, type Soon, assert } from "@kvs/env/internal";
+import { type FoundDocument, type ResultSink } from "@kvs/protocol/internal";
 import { Bson } from "./bson-element.ts";
 import { BsonArray, BsonDocument, BsonWriter } from "./bson-writer.ts";
 
@@ -9,6 +14,11 @@ import { BsonArray, BsonDocument, BsonWriter } from "./bson-writer.ts";
 const SLICE_BYTES: number = 64 << 10;
 /** A writer that has grown beyond this is not used again, so that it does not keep the memory. */
 const REUSED_BYTES_MAX: number = 1 << 20;
+/** The first piece of a batch grows from this size. All further pieces begin with `PIECE_BYTES`. */
+const FIRST_PIECE_BYTES = 4096;
+const PIECE_BYTES: number = 1 << 20;
+/** Room for a document's name and its separate `_id`. */
+const SPARE_BYTES = 2048;
 
 /** A found document as a value of a `Reply`. */
 export class Found extends BsonDocument {
@@ -30,15 +40,35 @@ export function foundSoon({ id, data }: FoundDocument, turns: Turns): Soon<BsonD
 }
 
 /** The documents of a cursor's batch. They are converted when they are added, so that `byteLength` is exact. */
-export class FoundBatch extends BsonArray {
+export class FoundBatch extends BsonArray implements ResultSink {
+  /** The number of documents. */
+  length = 0;
   /** Whether a document was left out, because the batch would have exceeded its limit. */
   isFull = false;
   readonly #bytesMax: number;
+  readonly #pool: BufferPool | undefined;
+  /** The outputs of all pieces. `#writer` appends to the last. */
+  readonly #outputs: ByteWriter[];
+  #writer: BsonWriter;
+  /** The length of all pieces but the last. */
+  #earlierBytes = 0;
 
   /** @param bytesMax The limit of `byteLength`. The first document may exceed it. */
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, pool?: BufferPool) {
     super();
     this.#bytesMax = bytesMax;
+    this.#pool = pool;
+    this.#writer = new BsonWriter(FIRST_PIECE_BYTES, pool);
+    this.#outputs = [this.#writer.output];
+  }
+
+  get byteLength(): number {
+    return this.#earlierBytes + this.#writer.output.position;
+  }
+
+  get pieces(): Uint8Array[] {
+    assert(this.#outputs.length > 0, "a batch is not read after its release");
+    return this.#outputs.filter(({ position }) => position > 0).map((output) => output.view());
   }
 
   /**
@@ -48,36 +78,48 @@ export class FoundBatch extends BsonArray {
    * @throws {KvsError} as `BsonWriter`.
    */
   add(documents: readonly FoundDocument[], from: number, to: number, turns: Turns): Soon<void> {
-    const writer = writers.borrow();
-    const { output, stored } = writer;
-    for (let at = from; at < to && output.position < SLICE_BYTES && !this.isFull; at++) {
+    const sliceEnd = this.byteLength + SLICE_BYTES;
+    for (let at = from; at < to && this.byteLength < sliceEnd && !this.isFull; at++) {
       const { id, data } = documents[at]!;
-      const start = output.position;
-      writer.element(Bson.DOCUMENT, this.length);
-      stored.begin(data, id);
-      if (!stored.run(SLICE_BYTES)) return this.#finishLong(writer, start, turns);
-      this.#admit(writer, start);
+      const start = this.#begin(data, 0, data.length, id);
+      if (!this.#writer.stored.run(SLICE_BYTES))
+        return finishInTurns(this.#writer, turns).then(() => void this.#admit(start));
+      this.#admit(start);
     }
-    return this.#addPiece(writer);
   }
 
-  async #finishLong(writer: BsonWriter, start: number, turns: Turns): Promise<void> {
-    await finishInTurns(writer, turns);
-    this.#admit(writer, start);
-    this.#addPiece(writer);
+  /** Adds a document without a pause, and returns whether it fits. @throws {KvsError} as `add`. */
+  take(bytes: Uint8Array, from: number, to: number, id: string | undefined): boolean {
+    if (this.isFull) return false;
+    const start = this.#begin(bytes, from, to, id);
+    this.#writer.stored.run(Number.POSITIVE_INFINITY);
+    return this.#admit(start);
+  }
+
+  /** Gives the buffers back to the pool. Call it only when nothing reads the pieces any more. */
+  release(): void {
+    for (const { buffer } of this.#outputs.splice(0)) this.#pool?.giveBack(buffer);
+  }
+
+  /** Begins an element, in a new piece if the last one would have to grow. Returns its offset. */
+  #begin(bytes: Uint8Array, from: number, to: number, id: string | undefined): number {
+    const { position } = this.#writer.output;
+    if (position > PIECE_BYTES / 2 && position + 2 * (to - from) + SPARE_BYTES > PIECE_BYTES) {
+      this.#earlierBytes += position;
+      this.#writer = new BsonWriter(PIECE_BYTES, this.#pool);
+      this.#outputs.push(this.#writer.output);
+    }
+    const start = this.#writer.element(Bson.DOCUMENT, this.length);
+    this.#writer.stored.begin(bytes, id, from, to);
+    return start;
   }
 
   /** Counts the element that begins at `start`, or takes it back if it does not fit. */
-  #admit({ output }: BsonWriter, start: number): void {
-    this.isFull = this.length > 0 && this.byteLength + output.position > this.#bytesMax;
-    if (this.isFull) output.truncate(start);
+  #admit(start: number): boolean {
+    this.isFull = this.length > 0 && this.byteLength > this.#bytesMax;
+    if (this.isFull) this.#writer.output.truncate(start);
     else this.length++;
-  }
-
-  #addPiece(writer: BsonWriter): void {
-    const piece = writers.finish(writer);
-    if (piece.length > 0) this.pieces.push(piece);
-    this.byteLength += piece.length;
+    return !this.isFull;
   }
 }
 

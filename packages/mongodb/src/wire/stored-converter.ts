@@ -45,6 +45,9 @@ const IN_DOCUMENT = -1;
 /** The upper word of a decimal whose exponent is 0 and whose coefficient has at most 64 bits. */
 const WHOLE_DECIMAL = 0x3040_0000;
 
+/** The type of a string and the name `_id`, as a little-endian word. */
+const BEFORE_ID = 0x6469_5f02;
+
 /** Filled before each use in the same call. */
 const copiedInput = new Uint8Array(COPIED_INPUT_BYTES);
 const copiedWords = wordsOf(copiedInput);
@@ -61,6 +64,12 @@ export class StoredConverter {
   #targetWords = copiedWords;
   #stored: Uint8Array = copiedInput;
   #storedWords = copiedWords;
+  /** The array around the latest input that was only a part of one, such as the page cache. */
+  #around: Uint8Array = copiedInput;
+  #aroundWords = copiedWords;
+  /** The range of the input in `#stored`. */
+  #from = 0;
+  #end = 0;
   /** The offsets of the next byte to read and to write. */
   #at = 0;
   #to = 0;
@@ -84,27 +93,31 @@ export class StoredConverter {
    * returned true.
    *
    * @param id Becomes the first member of a document, `_id`.
+   * @param from The value lies in [from, end).
    */
-  begin(stored: Uint8Array, id?: string): number {
+  begin(stored: Uint8Array, id?: string, from = 0, end: number = stored.length): number {
     const output = this.#output;
-    const shape = SHAPE_OF[stored[0]!];
+    const shape = SHAPE_OF[stored[from]!];
     this.#stored = stored;
-    this.#at = 0;
+    this.#from = from;
+    this.#end = end;
+    this.#at = from;
     this.#depth = 0;
     if (shape !== Shape.MAP && shape !== Shape.ARRAY) {
       this.#prepare();
-      const type = this.#scalar(0, output.position);
+      const type = this.#scalar(from, output.position);
       output.claim(this.#to - output.position);
       return type;
     }
     const open = this.#open;
     open[0] = output.claim(4);
-    open[1] = readLength(stored, 0);
+    open[1] = readLength(stored, from);
     open[2] = shape === Shape.MAP ? IN_DOCUMENT : 0;
     this.#depth = 3;
-    this.#at = 1 + WIDTH_OF[stored[0]!]!;
+    this.#at = from + 1 + WIDTH_OF[stored[from]!]!;
     if (id !== undefined) {
-      output.string("\u0002_id\0");
+      output.u32(BEFORE_ID);
+      output.u8(0);
       output.patchU32(output.claim(4), output.string(id) + 1);
       output.u8(0);
     }
@@ -136,10 +149,16 @@ export class StoredConverter {
   #prepare(): void {
     const output = this.#output;
     const stored = this.#stored;
-    output.reserve(stored.length - this.#at + ELEMENT_GROWTH_BYTES);
+    output.reserve(this.#end - this.#at + ELEMENT_GROWTH_BYTES);
     if (this.#target !== output.buffer) {
       this.#target = output.buffer;
       this.#targetWords = wordsOf(output.buffer);
+    }
+    if (this.#end - this.#from < stored.length) {
+      if (this.#around !== stored) this.#aroundWords = wordsOf(stored);
+      this.#around = stored;
+      this.#storedWords = this.#aroundWords;
+      return;
     }
     const isCopied = stored.length <= COPIED_INPUT_BYTES;
     if (isCopied) copiedInput.set(stored);
@@ -154,7 +173,7 @@ export class StoredConverter {
     const target = this.#target;
     const words = this.#targetWords;
     const open = this.#open;
-    const growthMax = target.length - stored.length - ELEMENT_GROWTH_BYTES;
+    const growthMax = target.length - this.#end - ELEMENT_GROWTH_BYTES;
     let at = this.#at;
     let to = this.#output.position;
     let depth = this.#depth;
@@ -186,7 +205,7 @@ export class StoredConverter {
           zeros |= (word - 0x0101_0101) & ~word;
           words.setInt32(to + byte, word, true);
         }
-        if ((zeros & 0x8080_8080) !== 0) throw zeroByte(storedPath(stored, at + 1));
+        if ((zeros & 0x8080_8080) !== 0) throw this.#zeroByteAt(at + 1);
         at += last + 4;
         to += last + 4;
       } else {
@@ -216,6 +235,11 @@ export class StoredConverter {
         words.setInt32(to + 4, source.getInt32(at + 1), true);
         at += 9;
         to += 8;
+      } else if (token === 0xcc || token === 0xcd) {
+        target[typeAt] = Bson.INT;
+        words.setInt32(to, token === 0xcc ? stored[at + 1]! : source.getUint16(at + 1), true);
+        at += token === 0xcc ? 2 : 3;
+        to += 4;
       } else if (token < 0xa0 || (token >= 0xdc && token <= 0xdf)) {
         const isDocument = SHAPE_OF[token] === Shape.MAP;
         target[typeAt] = isDocument ? Bson.DOCUMENT : Bson.ARRAY;
@@ -335,10 +359,14 @@ export class StoredConverter {
     const stored = this.#stored;
     const target = this.#target;
     for (let at = from; at < end; at++) {
-      if (stored[at] === 0) throw zeroByte(storedPath(stored, at));
+      if (stored[at] === 0) throw this.#zeroByteAt(at);
       target[to + at - from] = stored[at]!;
     }
     return to + end - from;
+  }
+
+  #zeroByteAt(at: number): Error {
+    return zeroByte(storedPath(this.#stored.subarray(this.#from, this.#end), at - this.#from));
   }
 
   #copy(from: number, end: number): void {

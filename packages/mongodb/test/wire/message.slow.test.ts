@@ -229,8 +229,8 @@ test("a reply holds values, encoded values and found documents, and ok as a doub
 });
 
 test.each([
-  { count: 255, isInPieces: false },
-  { count: 256, isInPieces: true },
+  { count: 63, isInPieces: false },
+  { count: 64, isInPieces: true },
 ])("a batch of $count KiB is sent in pieces: $isInPieces", async ({ count, isInPieces }) => {
   const request = await read(message(0, PING));
   const document = { text: "x".repeat(1004) };

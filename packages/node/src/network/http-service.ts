@@ -282,7 +282,8 @@ function write(to: ServerResponse, response: HttpResponse): void {
     response.status !== STATUS_NO_CONTENT && response.status !== STATUS_NOT_MODIFIED;
   if (hasLength) headers["content-length"] = length; // RFC 9110, 8.6
   to.writeHead(response.status, headers);
-  const { body } = response;
+  const { body, onSent } = response;
+  if (onSent !== undefined) to.once("finish", onSent);
   // Node.js joins a text with the head into one write, and sends bytes as a second buffer.
   if (body === undefined || body.length > JOINED_BYTES_MAX) to.end(body);
   else to.end(String.fromCharCode.apply(undefined, body as never), "latin1");

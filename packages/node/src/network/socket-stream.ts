@@ -85,12 +85,13 @@ export class SocketStream implements ByteStream {
     this.resume();
   }
 
-  write(bytes: Uint8Array): boolean {
+  write(bytes: Uint8Array, onSent?: () => void): boolean {
     assert(bytes.length > 0, "a write has at least one byte");
     if (this.#reason !== undefined || this.#socket.destroyed) return false;
     // A short view that waits would keep all the storage around it, which `bufferedBytes` does not count.
     const mustCopy = this.#socket.writableLength > 0 && 2 * bytes.length < bytes.buffer.byteLength;
-    this.#socket.write(mustCopy ? new Uint8Array(bytes) : bytes);
+    const afterWrite = onSent && ((error?: Error | null) => void (error ?? onSent()));
+    this.#socket.write(mustCopy ? new Uint8Array(bytes) : bytes, afterWrite);
     if (this.bufferedBytes <= SEND_BUFFER_BYTES) return true;
     this.#wantsDrained = true;
     if (this.bufferedBytes > SEND_BUFFER_MAX_BYTES) this.#discard("overflow");

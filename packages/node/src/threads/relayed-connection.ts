@@ -105,8 +105,11 @@ export class RelayedConnection extends ManyFields implements Connection, ByteStr
     return false;
   }
 
-  write(bytes: Uint8Array): boolean {
-    return this.send(bytes);
+  /** The channel copies the bytes at once. */
+  write(bytes: Uint8Array, onSent?: () => void): boolean {
+    const hasRoom = this.send(bytes);
+    onSent?.();
+    return hasRoom;
   }
 
   pause(): void {

@@ -52,7 +52,9 @@ export interface MainCalls {
 }
 
 /** An answer with the number of its stream, which stays on the main thread. */
-export type RelayedResponse = Omit<HttpResponse, "stream"> & { readonly streamNumber?: number };
+export type RelayedResponse = Omit<HttpResponse, "stream" | "onSent"> & {
+  readonly streamNumber?: number;
+};
 
 /** The options of a listener that are plain data. */
 export type PortSettings = {

@@ -219,8 +219,14 @@ export class ThreadedNetwork extends WsNetwork {
     if (port === undefined) return { status: 503 };
     try {
       const response = await (port.options as ListenOptions).http!(request);
-      if (response.stream === undefined) return response;
-      const { stream, ...head } = response;
+      const { stream, onSent, ...head } = response;
+      if (stream === undefined) {
+        if (onSent === undefined || head.body === undefined) return head;
+        // The channel clones the response only at the end of this turn.
+        const body = new Uint8Array(head.body);
+        onSent();
+        return { ...head, body };
+      }
       this.#streams.set(++this.#streamCount, stream);
       return { ...head, streamNumber: this.#streamCount };
     } catch (error) {

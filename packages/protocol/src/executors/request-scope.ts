@@ -54,6 +54,8 @@ export interface RequestScope {
    */
   readonly kill?: CancelSignal | undefined;
 
+  /** Takes the results of a `find` before they are copied. Other requests ignore it. */
+  readonly results?: ResultSink | undefined;
   /** Observes the row that a request about one key or one document finds. */
   readonly witness?: RowWitness | undefined;
   /** Observes the queries that the request runs, for a profiler. */
@@ -80,6 +82,21 @@ export interface RequestScope {
  * @throws {KvsError} `QUOTA_EXCEEDED`, or the reason of the request's `kill`, without calling `commit`.
  */
 type CommitCharge = <T>(bytes: number, commit: () => Promise<T>) => Promise<T>;
+
+/**
+ * Encodes results straight into a gateway's response. It is called only during a step of the
+ * cursor. The documents that it takes come before the `items` of that step, and count towards the
+ * step's limits. If the step fails, they must not be sent.
+ */
+export interface ResultSink {
+  /**
+   * Appends the document in [from, to), which may lie in the page cache. Returns false to decline,
+   * and the document then comes as an item.
+   *
+   * @param id As `FoundDocument.id`.
+   */
+  take(bytes: Uint8Array, from: number, to: number, id: string | undefined): boolean;
+}
 
 /** Lets a gateway make entity tags, and check a condition atomically with its write. */
 export interface RowWitness {

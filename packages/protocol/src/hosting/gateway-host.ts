@@ -200,8 +200,12 @@ export interface GatewayClient extends ShareOwned {
   ): Promise<boolean>;
   /** Sends an answer. While the client does not keep up, it gives a promise, which never fails. */
   send(bytes: Uint8Array): Promise<void> | undefined;
-  /** As `send`, for a long answer in several pieces, none of which is empty. */
-  sendPieces?(pieces: readonly Uint8Array[]): Promise<void>;
+  /**
+   * As `send`, for a long answer in several pieces, none of which is empty.
+   *
+   * @param onSent As for `ByteStream.write`, of all pieces.
+   */
+  sendPieces?(pieces: readonly Uint8Array[], onSent?: () => void): Promise<void>;
   /** Ends a command, also one that was refused. @param name For metrics: one of a fixed list. */
   finish(name: string, isFailed: boolean): void;
   /** Hangs up, because of what the client did. */

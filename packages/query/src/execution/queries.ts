@@ -15,17 +15,20 @@ import {
   type QueryFields,
   type RequestContext,
   type RequestOf,
-} from "@kvs/protocol";
+  type ResultSink,
+} from "@kvs/protocol/internal";
 import { parsePath } from "../language/document-path.ts";
 import type { Projection } from "../language/projection/parse-projection.ts";
 import { projectStored } from "../language/projection/project-in-turns.ts";
 import { isSelection } from "../language/projection/select-bytes.ts";
 import { selectedObject } from "../language/projection/select-members.ts";
 import { type StoredDocument, bytesOfAll } from "../language/sort/sorted-runs.ts";
+import { readsStoredBytes } from "../language/stored/work-limit.ts";
 import { type DocumentSource, isInTransaction } from "../plans/collection-view.ts";
 import { distinctValues } from "./distinct.ts";
 import { FewByEquality } from "./few-by-equality.ts";
 import { QueryExecution } from "./query-execution.ts";
+import { ResultDelivery } from "./result-delivery.ts";
 import { equalityIn } from "./short-queries.ts";
 import { TailStep } from "./tail.ts";
 
@@ -39,10 +42,12 @@ type Queries = {
 
 /** Answers each request that has a query, from the documents of its collection. The engine answers `live`. */
 export const QUERIES: Queries = {
-  find({ query }, source, { decodes = false }) {
+  find({ query }, source, { decodes = false, results }) {
     const general = (given = query): FoundDocuments => {
       const execution = new QueryExecution(given, source);
-      return new FoundDocuments(execution, execution.found("projected"), source, decodes);
+      const found = new FoundDocuments(execution, execution.found("projected"), source, decodes);
+      if (results !== undefined && readsStoredBytes(execution)) found.deliverTo(results);
+      return found;
     };
     const { shortcuts } = source;
     if (!shortcuts["few-by-equality"].isOn || isInTransaction(source) || source.rule)
@@ -85,6 +90,10 @@ async function* oneStep(documents: readonly StoredDocument[]): Chunks {
   yield documents;
 }
 
+type Taken = Pick<ResultDelivery, "count" | "bytes" | "hasTaken" | "take">;
+
+const NO_DELIVERY: Taken = { count: 0, bytes: 0, hasTaken: false, take: () => false };
+
 /** The results of a query, in batches. Documents stay encoded unless a projection has to decode them. */
 class FoundDocuments implements Batches<FoundDocument> {
   /** The latest result, before its projection. */
@@ -96,6 +105,7 @@ class FoundDocuments implements Batches<FoundDocument> {
   /** Documents of the latest step, and how many of them were given out. */
   #found: readonly StoredDocument[] = [];
   #used = 0;
+  #delivery: ResultDelivery | undefined;
   #isClosed = false;
   /** Whether the steps have ended, and given back what they held. */
   #isDone = false;
@@ -108,16 +118,30 @@ class FoundDocuments implements Batches<FoundDocument> {
     this.#decodes = decodes;
   }
 
-  async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
+  /** Offers all results to a sink first. Call it before the first step. */
+  deliverTo(sink: ResultSink): void {
+    this.#delivery = new ResultDelivery(sink, this.#execution);
+    this.#execution.offerTo({ results: this.#delivery });
+  }
+
+  next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
+    if (this.#isClosed) return Promise.resolve({ items: [], isEnd: true });
+    const delivery = this.#delivery;
+    if (delivery === undefined) return this.#next(itemsMax, bytesMax, NO_DELIVERY);
+    delivery.begin(itemsMax, bytesMax);
+    return this.#next(itemsMax, bytesMax, delivery).finally(() => delivery.end());
+  }
+
+  async #next(itemsMax: number, bytesMax: number, taken: Taken): Promise<Batch<FoundDocument>> {
     const items: FoundDocument[] = [];
-    if (this.#isClosed) return { items, isEnd: true };
     const { meter } = this.#execution;
     const startMs = meter.timeMs;
-    for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
+    for (let bytes = 0; taken.count + items.length < itemsMax && taken.bytes + bytes < bytesMax;) {
       if (this.#used === this.#found.length) {
         // A reader in this process gets one step at a time, so that a loop which ends early has not waited for more.
-        if (this.#decodes && items.length > 0) break;
-        if (meter.isStepOver(startMs, items.length)) break;
+        // A sink that has declined a document takes the next ones only in a new step.
+        if ((this.#decodes || taken.hasTaken) && items.length > 0) break;
+        if (meter.isStepOver(startMs, taken.count + items.length)) break;
         const step = await this.#steps.next();
         this.#isDone = step.done === true;
         if (step.done === true) return { items, isEnd: true };
@@ -126,6 +150,8 @@ class FoundDocuments implements Batches<FoundDocument> {
         continue;
       }
       this.last = this.#found[this.#used++]!;
+      const { id, data } = this.last;
+      if (taken.take(data, 0, data.length, id)) continue;
       const projected = this.#project(this.last);
       const document = projected instanceof Promise ? await projected : projected;
       items.push(document);

@@ -19,7 +19,13 @@ import {
   finish,
   throwIfCanceled,
 } from "@kvs/env/internal";
-import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol/internal";
+import {
+  Encoded,
+  type Explanation,
+  type FindQuery,
+  type ResultSink,
+  decodeQuerySoon,
+} from "@kvs/protocol/internal";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
 import { COLLATION_COST } from "../language/collation/collation.ts";
 import { parsePath } from "../language/document-path.ts";
@@ -49,6 +55,7 @@ import { type DocumentSource } from "../plans/collection-view.ts";
 import { type QueryPlan, isPlan, planOf, underRule } from "../plans/query-plan.ts";
 import { isByScore, withScores } from "../language/sort/sort-spec.ts";
 import { Paging, notPaged } from "./paging.ts";
+import { type ResultDelivery } from "./result-delivery.ts";
 import { type FilterPart, ShapeCondition } from "./shape-condition.ts";
 
 /** A document that matches. */
@@ -59,7 +66,9 @@ interface Match {
 }
 
 /** How the caller of a query takes matches while they are read. */
-export interface Offer extends Omit<Sink, "take" | "paths"> {
+export interface Offer extends Omit<Sink, "take" | "paths" | "results"> {
+  /** Takes the results of a `find`. `found` then yields after each step, if only an empty list. */
+  readonly results?: ResultDelivery | undefined;
   readonly documents?: DocumentSink | undefined;
 }
 
@@ -200,7 +209,7 @@ export class QueryExecution extends ManyFields implements Turns {
         }
         const matching = this.#matchesIn(step);
         const kept = this.#cut(matching instanceof Promise ? await matching : matching, search);
-        if (kept.length === 0) continue;
+        if (this.#hasNothingNew(kept)) continue;
         yield this.#givenOut(kept, need);
         meter.start();
       }
@@ -208,6 +217,11 @@ export class QueryExecution extends ManyFields implements Turns {
       const ending = this.#end();
       if (ending !== undefined) await ending;
     }
+  }
+
+  /** The caller of a query with a sink for results has to see when that is full. */
+  #hasNothingNew(kept: readonly StoredDocument[]): boolean {
+    return kept.length === 0 && this.#offer?.results?.hasTaken !== true;
   }
 
   async count(): Promise<number> {
@@ -352,8 +366,22 @@ export class QueryExecution extends ManyFields implements Turns {
         paths: sort.map(({ path }) => path.names),
         onlyDrops: true,
       };
+    if (this.#offer?.results !== undefined) return this.#resultSinkOf(this.#offer.results);
     const isCut = sort.length > 0 || skip > 0 || limit < Infinity;
     return this.#offer === undefined || isCut ? undefined : this.#sinkOf(this.#offer);
+  }
+
+  #resultSinkOf(delivery: ResultDelivery): Sink | undefined {
+    const { sort, skip, limit } = this.plan;
+    if (sort.length > 0 || skip > 0 || limit <= 1 || this.#paging || !delivery.fitsPlan)
+      return undefined;
+    const meter = this.#meter;
+    // The last result comes in a step, because a scan would go on until it has a row to return.
+    const isFull = (): boolean =>
+      delivery.isFull || this.#isSorting || meter.documentsReturned + 1 >= limit;
+    const take: ResultSink["take"] = (bytes, from, to, id) =>
+      !isFull() && delivery.take(bytes, from, to, id) && ++meter.documentsReturned > 0;
+    return { results: { take, isFull }, paths: [] };
   }
 
   #sinkOf({ documents, onlyDrops, takeColumns }: Offer): Sink {

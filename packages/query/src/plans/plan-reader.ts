@@ -1,5 +1,5 @@
 import { MemberNames, compareBytes, hasBytesAt } from "@kvs/codec/internal";
-import { ManyFields } from "@kvs/env";
+import { ManyFields, type Soon } from "@kvs/env";
 import type { Bucket } from "@kvs/series";
 import { type Entry, type ScanRange } from "@kvs/txn";
 import type { CollectionView } from "./collection-view.ts";
@@ -14,6 +14,7 @@ import { MAYBE, NO, YES } from "../language/stored/stored-comparison.ts";
 import { type StoredTest, storedTestFor } from "../language/stored/stored-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
 import { FilterFirstReader } from "./filter-first-reader.ts";
+import { type BoundedResultSink, InPageResults } from "./in-page-results.ts";
 import { IndexIntersection } from "./index-intersection.ts";
 import {
   type IndexPlan,
@@ -74,6 +75,8 @@ export interface Sink {
   readonly paths: Paths;
   /** True if it takes only documents that change no result. It is then offered documents ahead of earlier matches too. */
   readonly onlyDrops?: boolean | undefined;
+  /** Replaces `take` for a `find`, which needs whole documents with their ids. */
+  readonly results?: BoundedResultSink | undefined;
   /** Is offered some points of a time series by their places in a bucket. @returns How many of the first it has taken. */
   readonly takeColumns?: ((bucket: Bucket, indexes: Uint16Array) => number) | undefined;
 }
@@ -141,11 +144,15 @@ export class PlanReader extends ManyFields {
   #pauseAtDocuments: number;
   /** The same as `#reader`, in a scan in insertion order that may reject documents. */
   #filterFirst: FilterFirstReader | undefined;
+  readonly #results: InPageResults | undefined;
+  /** Whether a lookup of the current step has filled them. */
+  #hasFilledResults = false;
 
   constructor({ plans, entries, intersection, fallback }: Choice, deps: PlanReaderDependencies) {
     super();
     this.#deps = deps;
     this.#plans = plans;
+    this.#results = this.#resultsInPage();
     this.#pauseAtDocuments = fallback?.afterDocuments ?? Infinity;
     this.#seen = plans.length > 1 || plans[0]!.hasRepeats ? new SeenIds(deps.sortSpace) : undefined;
     this.#canSkip =
@@ -187,6 +194,7 @@ export class PlanReader extends ManyFields {
   next(): Step | undefined | Promise<Step | undefined> {
     const step: Step = { documents: [], isDecided: true, run: this.#run };
     this.#stepBytes = 0;
+    this.#hasFilledResults = false;
     if (this.#at < this.#entries.length) return this.#gather(step);
     const reading = this.#read();
     return reading instanceof Promise
@@ -212,7 +220,7 @@ export class PlanReader extends ManyFields {
 
   /** Adds the documents of entries, within this turn unless one has to be waited for. */
   #gather(step: Step): Step | Promise<Step> {
-    while (this.#at < this.#entries.length && this.#stepBytes < STEP_BYTES) {
+    while (this.#at < this.#entries.length && !this.#isStepFull()) {
       if (this.#deps.examined.documentsExamined >= this.#pauseAtDocuments) {
         this.#pauseAtDocuments = Infinity;
         break;
@@ -222,7 +230,7 @@ export class PlanReader extends ManyFields {
       if ((entry.plan !== undefined || this.#plan.testsKeys) && this.#reachesLimit(step)) break;
       if (entry.plan !== undefined) this.#use(entry.plan);
       this.#at++;
-      const found = this.#documentOf(entry);
+      const found = this.#documentOf(entry, this.#resultsFor(step));
       if (found instanceof Promise) {
         this.#deps.view.rows.readAhead(this.#upcomingRows());
         return found.then((late) => this.#add(step, late)).then(() => this.#gather(step));
@@ -230,6 +238,35 @@ export class PlanReader extends ManyFields {
       this.#add(step, found);
     }
     return step;
+  }
+
+  #isStepFull(): boolean {
+    return this.#stepBytes >= STEP_BYTES || this.#hasFilledResults;
+  }
+
+  /** Absent in a transaction, which has to note what it reads. */
+  #resultsInPage(): InPageResults | undefined {
+    const { sink, view } = this.#deps;
+    if (sink?.results === undefined || view.rows.readTesting === undefined) return undefined;
+    return new InPageResults(sink.results, view.rows, {
+      test: (bytes, from, to) => this.#answerFor(bytes, from, to),
+      note: (answer, bytes) => {
+        this.#stepBytes += bytes;
+        if (answer === NO) return this.#filterFirst?.noteRejected();
+        this.#matchCount++;
+        this.#hasFilledResults = this.#results!.isFull;
+      },
+    });
+  }
+
+  /** A match is delivered from its page only if all earlier ones have reached the caller. */
+  #resultsFor({ documents, run }: Step): InPageResults | undefined {
+    const isDue = documents.length === 0 && run === undefined && this.#results?.isFull === false;
+    return isDue ? this.#results : undefined;
+  }
+
+  #answerFor(bytes: Uint8Array, from: number, to: number): number {
+    return this.#plan.isExact ? YES : (this.#test?.(bytes, from, to) ?? MAYBE);
   }
 
   /**
@@ -400,12 +437,20 @@ export class PlanReader extends ManyFields {
         },
       };
     }
-    return isDocument ? this.#evaluateInPage(counts) : undefined;
+    return isDocument ? this.#scanInPage(counts) : undefined;
+  }
+
+  #scanInPage(counts: boolean): InPage | undefined {
+    const results = this.#seen === undefined ? this.#results : undefined;
+    if (results === undefined)
+      return this.#evaluateInPage(counts, this.#deps.sink, RETURN_TAKEN_ROWS);
+    const inPage = this.#evaluateInPage(counts, { take: results.take, paths: [] }, RETURN_ROWS);
+    return inPage && results.around(inPage, this.#test !== undefined);
   }
 
   /** Drops what does not match, and counts the matches or offers them to the sink. */
-  #evaluateInPage(counts: boolean): InPage | undefined {
-    const { view, query, examined, sink, needsSlot } = this.#deps;
+  #evaluateInPage(counts: boolean, sink: Sink | undefined, takenRows: number): InPage | undefined {
+    const { view, query, examined, needsSlot } = this.#deps;
     const { isExact, isSorted, readsPositions } = this.#plan;
     const test = this.#test;
     // A plan that gives the order of a sort reads no more than its limit, so there is nothing to drop.
@@ -413,7 +458,7 @@ export class PlanReader extends ManyFields {
     const take = view.rows.hasWrites || this.#seen || isOrdered ? undefined : sink?.take;
     if (test === undefined && (!isExact || take === undefined)) return undefined;
     const keepsOrder = take !== undefined && sink!.onlyDrops !== true;
-    const returnRowsMax = keepsOrder ? RETURN_TAKEN_ROWS : RETURN_ROWS;
+    const returnRowsMax = keepsOrder ? takenRows : RETURN_ROWS;
     const isDone = (bytes: Uint8Array, row: number, from: number, to: number): boolean => {
       const answer = test === undefined ? YES : test(bytes, from, to);
       if (answer !== YES) return answer === NO;
@@ -465,14 +510,14 @@ export class PlanReader extends ManyFields {
   }
 
   /** `undefined` if the entry is passed over, or only counted. */
-  #documentOf(entry: Entry): StoredDocument | undefined | Promise<StoredDocument | undefined> {
-    const { view, examined } = this.#deps;
+  #documentOf(entry: Entry, results: InPageResults | undefined): Soon<StoredDocument | undefined> {
+    const { examined } = this.#deps;
     const plan = this.#plan;
     if (isIdIndex(plan.index)) return this.#documentIn(entry);
     if (isOrderScan(plan)) {
       // The index of the insertion order is hidden, so its entries count as documents.
       if (this.#filterFirst?.hasExaminedAll !== true) examined.documentsExamined++;
-      return this.#counts() ? undefined : view.documentAt(rowKeyOfEntry(view.space, entry));
+      return this.#counts() ? undefined : this.#lookUp(entry, results);
     }
     examined.keysExamined++;
     if (plan.testsKeys && !isWithin(entry.key, plan)) return undefined;
@@ -480,7 +525,13 @@ export class PlanReader extends ManyFields {
     const covered = plan.isCovered ? coveredDocument(plan, entry, idKeyOfEntry(entry)) : undefined;
     if (covered !== undefined) return covered;
     examined.documentsExamined++;
-    return view.documentAt(rowKeyOfEntry(view.space, entry));
+    return this.#lookUp(entry, results);
+  }
+
+  #lookUp(entry: Entry, results: InPageResults | undefined): Soon<StoredDocument | undefined> {
+    const { view } = this.#deps;
+    const key = rowKeyOfEntry(view.space, entry);
+    return results === undefined ? view.documentAt(key) : results.lookUp(key);
   }
 
   /** As `#documentOf`, for a row of the collection itself. */
@@ -517,7 +568,7 @@ export class PlanReader extends ManyFields {
     if (document === undefined) return;
     const { data } = document;
     this.#stepBytes += data.length;
-    const answer = this.#plan.isExact ? YES : (this.#test?.(data, 0, data.length) ?? MAYBE);
+    const answer = this.#answerFor(data, 0, data.length);
     if (answer === NO) return this.#filterFirst?.noteRejected();
     if (answer === YES) this.#matchCount++;
     else step.isDecided = false;

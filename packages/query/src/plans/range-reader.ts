@@ -27,9 +27,11 @@ export interface ReaderOptions {
   readonly inPage?: InPage | undefined;
 }
 
-export interface InPage extends Pick<ScanRange, "keeps" | "keepsParts" | "counts"> {
+export interface InPage extends Pick<ScanRange, "keeps" | "keepsParts" | "counts" | "consumer"> {
   /** Called after each batch. Returns true if the test has examined enough rows for one step, however few it has kept. */
   readonly endsStep?: () => boolean;
+  /** True if it only saves copies, which does not pay for a scan of a short range. */
+  readonly isOptional?: boolean;
 }
 
 /** A step ends with so many rows, ranges or bytes. */
@@ -196,7 +198,8 @@ class RangeReader implements RowReader {
     const limit = isReverse ? REVERSE_ROWS_MAX : Math.min(count, FIRST_ROWS_MAX);
     // Only a scan can drop documents in their pages. And a transaction that asks for the last documents must not read the
     // first ones, because it would conflict with their writers.
-    const needsScan = isIdIndex(this.#plan.index) && (isReverse || this.#inPage !== undefined);
+    const drops = this.#inPage !== undefined && this.#inPage.isOptional !== true;
+    const needsScan = isIdIndex(this.#plan.index) && (isReverse || drops);
     const first = needsScan ? undefined : this.#rows.readFirst(range, limit);
     if (first !== undefined && first.length < limit) return isReverse ? first.toReversed() : first;
     const isBegun = first !== undefined && !isReverse;
@@ -213,6 +216,7 @@ class RangeReader implements RowReader {
       firstBatch: this.#stepRows,
       keeps: this.#inPage?.keeps,
       keepsParts: this.#inPage?.keepsParts,
+      consumer: this.#inPage?.consumer,
       counts: this.#inPage?.counts,
     });
     let found: Entry[] = [];

@@ -191,6 +191,8 @@ export interface RowView {
     row: Uint8Array,
     query?: FilteredRead | RowTest,
   ): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /** Returns a `read` with `ReadOptions.keepsValue`. Absent in a transaction. */
+  readonly readTesting?: ((keeps: NonNullable<ScanRange["keeps"]>) => RowView["read"]) | undefined;
   /** As `RowAccess.readAhead`. */
   readAhead(upcoming: Iterable<Uint8Array>): void;
   /** As `RowAccess.walk`. */

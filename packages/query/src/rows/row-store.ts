@@ -251,6 +251,10 @@ export class RowStore extends ManyFields implements StoreAccess {
       shortcuts: this.shortcuts,
       thresholds: this.thresholds,
       read: (row) => this.#rows.read(row, options),
+      readTesting: (keepsValue) => {
+        const testing = { snapshot, keepsValue };
+        return (row) => this.#rows.read(row, testing);
+      },
       readAhead: (upcoming) => this.readAhead(upcoming),
       walk: (range) => this.walk({ ...range, snapshot }),
       scan: (range) => this.scan({ ...range, snapshot }),

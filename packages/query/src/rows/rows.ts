@@ -197,11 +197,16 @@ export function decodeDocumentRow(row: Uint8Array): DocumentRow {
 export function storedDocument(key: Uint8Array, row: Uint8Array): StoredDocument {
   const start = documentStart(row, 0);
   if (start < 0 || start >= row.length) throw damagedRow();
-  const id =
-    (row[0]! & FORM_WITH_ID) !== 0
-      ? undefined
-      : (decodeKey(key, SPACE_BYTES, key.length) as string);
-  return { id, data: row.subarray(start) };
+  return { id: hasIdInKey(row, 0) ? idInKey(key) : undefined, data: row.subarray(start) };
+}
+
+/** Whether the `_id` of the row at `from` is a string that only the row's key holds. */
+export function hasIdInKey(bytes: Uint8Array, from: number): boolean {
+  return (bytes[from]! & FORM_WITH_ID) === 0;
+}
+
+export function idInKey(key: Uint8Array): string {
+  return decodeKey(key, SPACE_BYTES, key.length) as string;
 }
 
 /** Where the document begins in the row at `from`; -1 if the row is of no known form. */

@@ -4,6 +4,14 @@ const UNIONS = { "packages/query/test/plans/union-plans.slow.test.ts": "give wha
 /** Deliberate bugs of plans, and the tests that notice them. How to add one: tools/mutants/README.md. */
 export const mutants = [
   {
+    id: "query.results-overtake-step",
+    breaks: "a result that is delivered from its page overtakes one that was declined",
+    file: "packages/query/src/plans/plan-reader.ts",
+    find: "const isDue = documents.length === 0 && run === undefined",
+    replace: "const isDue = documents.length >= 0 && run === undefined",
+    tests: { "packages/query/test/execution/result-delivery.slow.test.ts": "with any sink" },
+  },
+  {
     id: "query.plan-intersect-arrays",
     breaks: "conditions that hold for different elements of an array are intersected",
     file: "packages/query/src/plans/field-bounds.ts",

@@ -303,10 +303,10 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     return this.stream.send(bytes);
   }
 
-  sendPieces(pieces: readonly Uint8Array[]): Promise<void> {
+  sendPieces(pieces: readonly Uint8Array[], onSent?: () => void): Promise<void> {
     const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
     this.#countAnswer(bytes);
-    return this.stream.sendLong(pieces, bytes);
+    return this.stream.sendLong(pieces, bytes, onSent);
   }
 
   #countAnswer(bytes: number): void {

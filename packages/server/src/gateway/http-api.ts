@@ -389,7 +389,7 @@ class Exchange extends ManyFields implements HttpExchange {
     if (caller.throttle?.isActive === true) caller.throttle.payBytes(body.length);
     if (!isLong) return response;
     const headers = new Map(response.headers).set("content-length", String(body.length));
-    const parts = inParts(body, memory.charge(body.length, owner));
+    const parts = inParts(body, memory.charge(body.length, owner), response.onSent);
     return { status: response.status, headers, stream: parts, streamOwner };
   }
 
@@ -413,10 +413,14 @@ class Exchange extends ManyFields implements HttpExchange {
 }
 
 /** Streams a body in parts, and releases its memory when the stream is closed. */
-function inParts(body: Uint8Array, reservation: Reservation): HttpBodyStream {
+function inParts(body: Uint8Array, reservation: Reservation, onSent?: () => void): HttpBodyStream {
   let at = 0;
   return {
-    next: async () => (at < body.length ? body.subarray(at, (at += PART_BYTES)) : undefined),
+    async next() {
+      if (at < body.length) return body.subarray(at, (at += PART_BYTES));
+      onSent?.(); // the network asks for a part only when it has sent the previous one
+      return undefined;
+    },
     close: () => reservation.release(),
   };
 }

@@ -157,12 +157,24 @@ export class MeteredStream extends ManyFields {
     return hasRoom || this.isEnded ? undefined : this.#untilRoom();
   }
 
-  /** Sends the parts of one answer, which have `totalBytes` together. */
-  async sendLong(parts: readonly Uint8Array[], totalBytes: number): Promise<void> {
+  /**
+   * Sends the parts of one answer, which have `totalBytes` together.
+   *
+   * @param onSent As for `ByteStream.write`, of all parts.
+   */
+  async sendLong(
+    parts: readonly Uint8Array[],
+    totalBytes: number,
+    onSent?: () => void,
+  ): Promise<void> {
+    let leftBytes = totalBytes;
     const unsent = this.#environment.memory?.charge(totalBytes, this.owner?.answersName);
     for (const part of parts) {
       for (let at = 0; at < part.length && !this.signal.aborted; at += PIECE_BYTES) {
-        if (!this.#stream.write(part.subarray(at, at + PIECE_BYTES))) await this.#untilRoom();
+        const piece = part.subarray(at, at + PIECE_BYTES);
+        leftBytes -= piece.length;
+        if (!this.#stream.write(piece, leftBytes === 0 ? onSent : undefined))
+          await this.#untilRoom();
       }
     }
     unsent?.release();

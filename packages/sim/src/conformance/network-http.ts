@@ -5,13 +5,34 @@ import {
   type HttpResponse,
   sleep,
 } from "@kvs/env/internal";
-import { check, checkFails } from "./check.ts";
+import { check, checkFails, checkSoon } from "./check.ts";
 import { listenAt, type NetworkCase, type NetworkSubject, numberedFrame } from "./network-case.ts";
 
 /** The promises about plain HTTP. */
 export function httpCases(): NetworkCase[] {
-  return [...exchangeCases(), ...failureCases(), ...limitCases(), ...streamCases()];
+  return [...exchangeCases(), ...failureCases(), ...limitCases(), ...streamCases(), REUSE_CASE];
 }
+
+const REUSE_CASE: NetworkCase = {
+  name: "the body of a response may be overwritten once onSent is called",
+  async run(subject) {
+    const expected = numberedFrame(1, 6 << 20);
+    const body = expected.slice();
+    let sentCount = 0;
+    const onSent = (): void => {
+      body.fill(0);
+      sentCount++;
+    };
+    await withHttp(
+      subject,
+      () => ({ status: 200, body, onSent }),
+      async (url) => {
+        check(isSame((await subject.client.request(url)).body, expected), "the body arrives");
+        await checkSoon(subject.clock, "onSent is called once", () => sentCount === 1);
+      },
+    );
+  },
+};
 
 /** Serves with `handler`, lets `body` ask, and stops. `url` ends without "/". */
 async function withHttp(

@@ -30,6 +30,9 @@ function flowCases(): NetworkCase[] {
       await client.checkGets(concatBytes(writes));
       check(!server.stream.isEncrypted && !server.stream.identity, "a plain peer is nobody");
     }),
+    streamCase("a buffer may be overwritten once onSent is called", async (port) =>
+      checkReuse(port, ...(await port.pair())),
+    ),
     streamCase("a pause holds the writer back, and drained lets it go on", async (port) => {
       const [client, server] = await port.pair();
       server.stream.pause();
@@ -135,6 +138,11 @@ function tlsCases(): NetworkCase[] {
       await checkFails({ code: "NET_TLS" }, () => port.connect({ tls: misnamed }));
       await port.checkRefuses();
     }),
+    streamCase("with TLS a buffer may be overwritten once onSent is called", async (port) => {
+      const tls = port.subject.tls!;
+      await port.listen({ tls: tls.server });
+      await checkReuse(port, ...(await port.pair({ tls: tls.client })));
+    }),
     streamCase("renewTls changes whom a port accepts, and open streams go on", async (port) => {
       const tls = port.subject.tls!;
       await checkFails({ code: "NET_TLS" }, () =>
@@ -153,6 +161,25 @@ function tlsCases(): NetworkCase[] {
     }),
   ];
   return cases.map(({ name, run }) => ({ name, run, needsTls: true }));
+}
+
+/** Writes more than the system's buffers take to a client that does not read at first. */
+async function checkReuse(port: Port, client: End, server: End): Promise<void> {
+  const first = numberedFrame(1, 6 << 20);
+  const second = numberedFrame(2, 1000);
+  const expected = concatBytes([first, second]);
+  let sentCount = 0;
+  client.stream.pause();
+  server.stream.write(first);
+  server.stream.write(second, () => {
+    first.fill(0);
+    second.fill(0);
+    sentCount++;
+  });
+  await sleep(port.subject.clock, 20);
+  client.stream.resume();
+  await client.checkGets(expected);
+  await port.soon("onSent is called once", () => sentCount === 1);
 }
 
 function streamCase(name: string, body: (port: Port) => Promise<void>): NetworkCase {

@@ -130,6 +130,7 @@ function prepare(arrival: HttpArrival): {
 function sendResponse(arrival: HttpArrival, response: HttpResponse): void {
   const { attempt, options } = arrival;
   const body = response.body?.slice() ?? NO_BODY;
+  response.onSent?.();
   const headers = lowerCased(response.headers ?? NO_HEADERS);
   arrival.hash.add(response.status);
   arrival.hash.add(hashBytes(body));

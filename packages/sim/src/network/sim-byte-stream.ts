@@ -140,7 +140,8 @@ class SimByteStream implements ByteStream {
     });
   }
 
-  write(bytes: Uint8Array): boolean {
+  /** It copies the bytes, so that their buffer is reused as early as the contract allows. */
+  write(bytes: Uint8Array, onSent?: () => void): boolean {
     assert(bytes.length > 0, "a write has at least one byte");
     let hasRoom = true;
     for (let from = 0; from < bytes.length;) {
@@ -148,8 +149,9 @@ class SimByteStream implements ByteStream {
       // Headers are short, so cuts near the start matter most.
       const bound = this.#random.chance(0.5) ? Math.min(most, 8) : most;
       const length = this.#random.chance(0.5) ? most : 1 + this.#random.below(bound);
-      hasRoom = this.#connection.send(bytes.subarray(from, (from += length)));
+      hasRoom = this.#connection.send(bytes.slice(from, (from += length)));
     }
+    onSent?.();
     return hasRoom;
   }
 

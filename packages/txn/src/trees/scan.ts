@@ -58,6 +58,17 @@ export interface ScanRange {
    */
   readonly keeps?: ValueTest | undefined;
   /**
+   * Internal to KVS. As `keeps`, for a test that consumes the values that it rejects. `keyOf`
+   * returns the entry's key, which is valid during the call.
+   */
+  readonly consumer?:
+    | {
+        keeps(bytes: Uint8Array, from: number, to: number, keyOf: () => Uint8Array): boolean;
+        /** Ends the batch as soon as it has an entry. */
+        isFull(): boolean;
+      }
+    | undefined;
+  /**
    * An optional faster form of `keeps` that reads only the parts of a value that it needs. The scan
    * may call it first for a value that is longer than a page. It must return the same result as
    * `keeps`, or `undefined` if it needs the whole value. Only then is `keeps` called for that
@@ -211,11 +222,21 @@ export class Scan extends ManyFields {
     this.#timestamp = timestamp;
     this.#left = range.limit ?? Number.POSITIVE_INFINITY;
     this.#batchEntries = range.firstBatch ?? BATCH_ENTRIES_MAX;
-    this.#filter = range.keeps && new ValueFilter(timestamp, range.keeps);
+    const keeps = range.consumer === undefined ? range.keeps : this.#testOf(range.consumer);
+    this.#filter = keeps && new ValueFilter(timestamp, keeps);
     this.#tree = tree;
     this.#moveCount = valueMovesOf(tree);
     this.#cursor = new Cursor(tree, this.#pages);
     this.#cursor.place(startOf(range));
+  }
+
+  #testOf(consumer: NonNullable<ScanRange["consumer"]>): ValueTest {
+    const keyOf = (): Uint8Array => {
+      const { slot } = this.#filter!;
+      if (slot < 0) return this.#key.subarray(0, this.#keyBytes);
+      return this.#edge.subarray(0, copyKey(this.#cursor.view, slot, this.#edge));
+    };
+    return (bytes, from, to) => consumer.keeps(bytes, from, to, keyOf);
   }
 
   /**
@@ -337,6 +358,7 @@ export class Scan extends ManyFields {
   #isEnough(): boolean {
     const found = this.#found;
     if (this.#left <= 0 || (this.#filter?.testedBytes ?? 0) > STEP_TESTED_BYTES) return true;
+    if (found.count > 0 && this.#range.consumer?.isFull() === true) return true;
     return found.count >= this.#batchEntries || found.isFull;
   }
 

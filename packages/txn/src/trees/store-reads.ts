@@ -34,7 +34,7 @@ import { type Forest } from "./forest.ts";
 import { type History } from "./history.ts";
 import { type Publisher } from "../log/publisher.ts";
 import { type Entry, type EntryBatch, GathererPool } from "./entry-batch.ts";
-import { type KeySpan, Scan, type ScanRange, loadingPages } from "./scan.ts";
+import { type KeySpan, Scan, type ScanRange, type ValueTest, loadingPages } from "./scan.ts";
 import { type KeyInterval, ShortScan } from "./short-scan.ts";
 import { type Snapshot, SnapshotRegistry } from "./snapshots.ts";
 import { TIMESTAMP_MAX, type Timestamp } from "../base/timestamp.ts";
@@ -63,6 +63,11 @@ export interface ReadOptions {
    * `undefined`, the store's own limits apply.
    */
   readonly memoryFor?: (key: Uint8Array, valueBytes: number) => ReaderMemory | undefined;
+  /**
+   * Internal to KVS. `read` may call it with the value before copying that, and then returns
+   * `undefined` if the value is rejected.
+   */
+  readonly keepsValue?: ValueTest | undefined;
 }
 
 export interface ScanOptions extends ScanRange, ReadOptions {
@@ -346,6 +351,7 @@ class RowReader {
   readonly #packing: ValuePacking;
   readonly #memory: ReadMemory | undefined;
   readonly #copies = new ByteSlabs();
+  #scratch: Uint8Array | undefined = undefined;
   /** Of the blocking read before: it is kilobytes large, and there is one at a time. */
   #descent: Descent | undefined = undefined;
   /** Of reads that waited. */
@@ -374,8 +380,11 @@ class RowReader {
   ): VersionedValue | undefined {
     this.#probe.set(key, key.length, timestamp);
     if (!this.#loadingFinder.find(tree, this.#probe)) return undefined;
-    const found = this.#found(this.#loadingFinder, this.#loadingPages);
+    const { keepsValue } = options;
+    const found = this.#found(this.#loadingFinder, this.#loadingPages, keepsValue);
     if (!(found instanceof LongValue)) return found;
+    if (keepsValue !== undefined && found.length <= LONG_BYTES)
+      return this.#test(found, keepsValue);
     const memory = this.#memoryFor(key, found, options);
     if (memory === undefined) return found.read();
     const release = memory.tryTake(found.length);
@@ -385,6 +394,13 @@ class RowReader {
     } finally {
       release();
     }
+  }
+
+  /** Puts a long value together in memory that is reused, and copies it if it is kept. */
+  #test({ overflow, version }: LongValue, keeps: ValueTest): VersionedValue | undefined {
+    const room = (this.#scratch ??= new Uint8Array(LONG_BYTES)).subarray(0, overflow.length);
+    const value = new OverflowReader(this.#loadingPages, overflow, this.#packing, room).read();
+    return keeps(value, 0, value.length) ? { value: value.slice(), version } : undefined;
   }
 
   #memoryFor(key: Uint8Array, found: LongValue, options: ReadOptions): ReaderMemory | undefined {
@@ -471,13 +487,14 @@ class RowReader {
   }
 
   /** What the finder stands on: a value at hand, or one to be read from its pages. */
-  #found({ view, slot }: RowFinder, pages: PageReader): Found {
+  #found({ view, slot }: RowFinder, pages: PageReader, keeps?: ValueTest): Found {
     const flags = entryInfo(view, slot);
     if ((flags & INFO_TOMBSTONE) !== 0) return undefined;
     const version = leafVersion(view, slot);
     const from = cellValueAt(view, slot);
     const to = from + cellValueLength(view, slot);
     if ((flags & INFO_OVERFLOW) === 0) {
+      if (keeps?.(view.u8, from, to) === false) return undefined;
       return { value: this.#copies.copy(view.u8, from, to), version };
     }
     const overflow = readOverflow(view.u8, from, to);

@@ -40,9 +40,15 @@ export function selectBytes(
 ): Soon<Uint8Array> {
   if (!isShortDocument(document.data.length, turns))
     return selectInTurns(projection, document, turns);
+  const writer = selectAtOnce(projection, document);
+  return results.copy(writer.buffer, 0, writer.position);
+}
+
+/** As `selectBytes`, without a pause. The returned writer holds the result until the next call. */
+export function selectAtOnce(projection: Projection, document: StoredDocument): ByteWriter {
   const { writer } = shared.begin(projection, document);
   while (!shared.run());
-  return results.copy(writer.buffer, 0, writer.position);
+  return writer;
 }
 
 async function selectInTurns(
