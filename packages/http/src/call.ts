@@ -26,7 +26,8 @@ import {
 import type { Cursors } from "./cursors.ts";
 import { type Condition, TagWitness } from "./entity-tags.ts";
 import type { EventStreams } from "./event-streams.ts";
-import { Data } from "./reply.ts";
+import { storedReply } from "./json-body.ts";
+import { Data, type Reply } from "./reply.ts";
 import { type Members, parseJson } from "./request-input.ts";
 import type { Transactions } from "./transactions.ts";
 import type { Turns } from "./turns.ts";
@@ -155,6 +156,11 @@ export class Call implements DatabaseExecutor {
 
   data(value: unknown): Data {
     return new Data(value, this.form);
+  }
+
+  /** Returns a reply with one stored value. @param id Becomes its first member, `_id`. */
+  stored(value: Uint8Array, id?: DocumentValue): Reply {
+    return storedReply(value, this.form, this.asked.services.cursors.buffers, id);
   }
 
   /** A key or an id of the URL: the text itself, or with `type=json` the value that it spells. */

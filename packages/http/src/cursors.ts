@@ -36,7 +36,7 @@ import {
 } from "@kvs/protocol/internal";
 import type { Asked, Call } from "./call.ts";
 import { type Held, Holdings } from "./holdings.ts";
-import { JsonPage } from "./json-page.ts";
+import { JsonPage } from "./json-body.ts";
 import { type Reply } from "./reply.ts";
 import { type Fields, type Schema, described, listOf, output } from "./schema.ts";
 

@@ -214,7 +214,7 @@ test("the accounts of a tenant have only its share of the number of cursors", as
     return cursors.first(
       { asked } as unknown as Call,
       () => batches,
-      (item) => item,
+      (item, page) => page.addValue(item),
     );
   };
 

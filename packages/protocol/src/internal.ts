@@ -20,7 +20,12 @@ export {
   clusterTimeOfVersion,
 } from "./api/cluster-time.ts";
 export { ExecutorCollection } from "./api/collections/collection.ts";
-export { givenId, checkReplacement, isDocumentId } from "./api/collections/document-input.ts";
+export {
+  givenId,
+  checkReplacement,
+  isDocumentId,
+  idArgument,
+} from "./api/collections/document-input.ts";
 export { afterParts, cutsAfter } from "./api/collections/in-parts.ts";
 export {
   SEARCH_INDEX_TYPES,

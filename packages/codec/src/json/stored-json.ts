@@ -10,6 +10,7 @@ import { type ByteWriter } from "../byte-writer.ts";
 import { malformed } from "../codec-error.ts";
 import { wordsOf } from "../copy-bytes.ts";
 import { decodeExactAt } from "../document-decode.ts";
+import { type DocumentValue } from "../document-value.ts";
 import { Type } from "../extension.ts";
 import {
   SHAPE_OF,
@@ -30,9 +31,9 @@ export class StoredJsonWriter {
   readonly #form: ExtendedJson;
   readonly #isRelaxed: boolean;
   #target: Uint8Array = NO_BYTES;
-  #targetWords = wordsOf(NO_BYTES);
+  #targetWords = NO_WORDS;
   #source: Uint8Array = NO_BYTES;
-  #sourceWords = wordsOf(NO_BYTES);
+  #sourceWords = NO_WORDS;
   /** The offset of the next byte to read, and that of the input's end. */
   #at = 0;
   #end = 0;
@@ -49,13 +50,13 @@ export class StoredJsonWriter {
    * @param id Becomes the first member of a document, `_id`.
    * @throws {KvsError} `CODEC_MALFORMED` by rule 2; `CODEC_TOO_LARGE` beyond the output's limit.
    */
-  write(bytes: Uint8Array, from: number, to: number, id?: string): void {
+  write(bytes: Uint8Array, from: number, to: number, id?: DocumentValue): void {
     const output = this.#output;
     if (this.#source !== bytes) this.#sourceWords = wordsOf(bytes);
     this.#source = bytes;
     this.#at = from;
     this.#end = to;
-    if (id !== undefined) output.string(`{"_id":${toJson(id)}`);
+    if (id !== undefined) output.string(`{"_id":${toJson(id, this.#form)}`);
     const start = this.#reserve(output.position, to - from);
     const end = id === undefined ? this.#value(start) : this.#members(start, COMMA);
     if (this.#at !== to) throw this.#damaged();
@@ -290,6 +291,7 @@ export class StoredJsonWriter {
 /** More than a wrapped double, which is the longest value that is written without a check. */
 const VALUE_BYTES_MAX = 64;
 const NO_BYTES = new Uint8Array(0);
+const NO_WORDS = wordsOf(NO_BYTES);
 
 const DAY_MS = 86_400_000;
 const DAYS_FROM_MARCH_OF_YEAR_0 = 719_468;

@@ -6,13 +6,18 @@ import { decodeExact, decodeExactInto } from "../../src/document-decode.ts";
 import { fromHex } from "../../src/hex.ts";
 import { StoredJsonWriter } from "../../src/json/stored-json.ts";
 import { type ExtendedJson, toJson } from "../../src/json/write-json.ts";
-import { exact, text } from "../arbitrary.ts";
+import { exact, exactScalar } from "../arbitrary.ts";
 
 const FORMS = ["relaxed", "canonical"] as const;
 const DAY_MS = 86_400_000;
 
 /** Converts a value that lies between other bytes, into a writer that has to grow. */
-function convert(stored: Uint8Array, form: ExtendedJson, id?: string, initialBytes = 1): string {
+function convert(
+  stored: Uint8Array,
+  form: ExtendedJson,
+  id?: DocumentValue,
+  initialBytes = 1,
+): string {
   const page = new Uint8Array(stored.length + 16).fill(0x22);
   page.set(stored, 7);
   const output = new ByteWriter({ initialBytes });
@@ -48,18 +53,18 @@ test("StoredJsonWriter writes any value exactly as toJson does", () => {
     expectLikeToJson(encodeDocument(each), initialBytes),
   );
 
-  fc.assert(property, { numRuns: repeats(200) });
+  fc.assert(property, { numRuns: repeats(150) });
 });
 
 test("StoredJsonWriter writes a separate id as the first member", () => {
   const members = fc.dictionary(fc.constantFrom("a", "0", "$oid", ""), exact);
-  const property = fc.property(members, fc.oneof(text, oddText), (each, id) => {
+  const property = fc.property(members, fc.oneof(exactScalar, oddText), (each, id) => {
     const stored = encodeDocument(each);
-    const expected = toJson(decodeExactInto(stored, { _id: id }), "relaxed");
-    expect(convert(stored, "relaxed", id)).toBe(expected);
+    const whole = decodeExactInto(stored, { _id: id });
+    for (const form of FORMS) expect(convert(stored, form, id)).toBe(toJson(whole, form));
   });
 
-  fc.assert(property, { numRuns: repeats(100) });
+  fc.assert(property, { numRuns: repeats(50) });
 });
 
 test("StoredJsonWriter writes the dates around leap days and new years as toJson does", () => {

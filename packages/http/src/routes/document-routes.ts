@@ -1,4 +1,4 @@
-import { type DocumentValue, documentOf, entriesOf, toJson } from "@kvs/codec/internal";
+import { type DocumentValue, MemberWalk, toJson } from "@kvs/codec/internal";
 import {
   type BulkOperation,
   type BulkResult,
@@ -8,6 +8,7 @@ import {
   batchTooLarge,
   BATCH_OPERATIONS_MAX,
   checkReplacement,
+  idArgument,
   protocolError,
 } from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
@@ -139,10 +140,13 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
     hasVersion: true,
     async run(call) {
       const witness = call.witness("document");
-      const found = await call.collection.getDocument(idOf(call), { exact: true });
+      const collection = call.collectionName;
+      const found = await call.execute(
+        { type: "fetchEnvelope", collection, id: idArgument(idOf(call)) },
+        {},
+      );
       if (found === undefined) throw notFound("document");
-      const document = documentOf([["_id", found._id], ...entriesOf(found.data as never)]);
-      return { body: call.data(document).text, version: found._version, ...witness.before };
+      return { ...documentReply(call, found.data), ...witness.before };
     },
   },
   {
@@ -282,6 +286,18 @@ function byFilter(
       return deletes ? json(result) : updated(call, result as UpdateResult<DocumentValue>);
     },
   };
+}
+
+/** Returns the document and the version in an encoded `DocumentEnvelope`. */
+function documentReply(call: Call, envelope: Uint8Array): Reply {
+  const walk = new MemberWalk(envelope);
+  let id: DocumentValue | undefined;
+  let version: number | undefined;
+  while (walk.find() === "found" && walk.name() !== "data") {
+    if (walk.name() === "_id") id = walk.exactValue();
+    else if (walk.name() === "_version") version = walk.value() as number;
+  }
+  return { ...call.stored(envelope.subarray(walk.from, walk.to), id), version };
 }
 
 function idOf(call: Call): DocumentValue {

@@ -159,7 +159,7 @@ function keyOf(call: Call): Key {
 
 function valueReply(call: Call, entry: RawEntry | undefined): Reply {
   if (entry === undefined) throw notFound("key");
-  return { body: call.data(decodeExact(entry.value)).text, version: entry.version };
+  return { ...call.stored(entry.value), version: entry.version };
 }
 
 function keyCondition(call: Call): { readonly ifVersion?: number } {

@@ -17,7 +17,7 @@ import {
 import type { Call } from "../call.ts";
 import { PAGE_SIZE, cursorGone, exactDocument, nextInTime, pageOf } from "../cursors.ts";
 import { badRequest } from "../errors.ts";
-import { JsonPage } from "../json-page.ts";
+import { JsonPage } from "../json-body.ts";
 import { LiveEvents } from "../live-events.ts";
 import { Data, NO_CONTENT, type Reply, json } from "../reply.ts";
 import type { Members } from "../request-input.ts";
