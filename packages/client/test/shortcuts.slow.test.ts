@@ -62,6 +62,12 @@ function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
     () => things.count(),
     () => things.countDocuments({}, { hint: "_id_" }),
     () => things.aggregate([{ $group: { _id: "$b", all: { $push: "$a" } } }], EXACT).toArray(),
+    () => {
+      const $lookup = { from: "things", localField: "b", foreignField: "_id", as: "of" };
+      return things
+        .aggregate([{ $sort: { _id: 1 } }, { $limit: 20 }, { $lookup }], EXACT)
+        .toArray();
+    },
     () =>
       Promise.all(
         [1, 2, 3].map(() => things.updateOne({ _id: "hot" }, { $inc: { c: 1 } }, { upsert: true })),

@@ -42,6 +42,10 @@ export const SHORTCUTS = {
     does: "tests a filter in _id order, and then reads only the matches in insertion order",
   },
   "column-groups": { savedPercent: 95, does: "groups the points of a time series by column" },
+  "equality-join": {
+    savedPercent: 79,
+    does: "joins by equality through a table of keys, without a query for each document",
+  },
   "write-by-id": {
     savedPercent: 24,
     does: "writes a document by its _id without parsing a filter",

@@ -73,4 +73,24 @@ export const mutants = [
     replace: "",
     tests: { "packages/query/test/engine/live/live-queries.slow.test.ts": "follows its name" },
   },
+  {
+    id: "query.join-keeps-unasked-keys",
+    breaks: "a probe of a join learns only the keys that it has asked for",
+    file: "packages/query/src/execution/aggregate/join-rows.ts",
+    find: "if (keys?.has(key) === false) continue;",
+    replace: "",
+    tests: {
+      "packages/query/test/execution/aggregate/equality-join.slow.test.ts": "the same results",
+    },
+  },
+  {
+    id: "query.join-scans-in-transaction",
+    breaks: "a join through an index conflicts only with writes of its keys",
+    file: "packages/query/src/execution/aggregate/join-matches.ts",
+    find: " || isInTransaction(query.source)",
+    replace: "",
+    tests: {
+      "packages/query/test/execution/aggregate/equality-join.slow.test.ts": "a serializable join",
+    },
+  },
 ];

@@ -100,6 +100,15 @@ export const BEST_CASES: Readonly<Record<keyof typeof SHORTCUTS, BestCase>> = {
     pairs: 21,
     prepare: groupPoints,
   },
+  "equality-join": {
+    does: "a $group of 1,000 documents by a field of the one that each is joined with",
+    calls: 1,
+    pairs: 21,
+    prepare: onThings(FEW, ["n"], (things) => {
+      const $lookup = { from: "things", localField: "kind", foreignField: "n", as: "of" };
+      return things.aggregate([{ $lookup }, { $group: { _id: "$of.text" } }]).toArray();
+    }),
+  },
   "write-by-id": {
     does: "a deleteOne by an _id that is absent",
     callers: 64,

@@ -60,7 +60,7 @@ test("a filter and a page reach the index behind projections, joins and unions",
       "2 keys, 2 documents, 2 results",
       "100 keys, 0 documents, 100 results",
       "5 keys, 10 documents, 5 results",
-      "16 keys, 32 documents, 5 results",
+      "16 keys, 27 documents, 5 results",
     ]);
   }));
 

@@ -115,7 +115,7 @@ export async function* aggregateResults(request: AggregateRequest, run: Pipeline
 }
 
 async function explain(
-  { stage, query, reports }: Pipeline,
+  { stage, query, calls }: Pipeline,
   run: PipelineRun,
 ): Promise<PipelineExplanation> {
   const explanation = query.explaining();
@@ -125,7 +125,7 @@ async function explain(
   const ofQuery = explanation();
   return {
     ...(ofQuery && { query: ofQuery }),
-    stages: reports,
+    stages: calls.map(({ report }) => report),
     documentsReturned,
     timeMs,
   };
@@ -207,9 +207,8 @@ export function contextOf(
     collation: parseCollation(aggregation.collation ?? own),
     scope: { ...run.scope, variables },
     parents: [],
-    compile: async (stages, inner, collection) =>
-      (await compilePipeline(stages, inner, collection === undefined ? undefined : { collection }))
-        .stage,
+    compile: (stages, inner, collection) =>
+      compilePipeline(stages, inner, collection === undefined ? undefined : { collection }),
   };
   const call = new StageCall({ name: "let", operand: null, at: "let" }, within);
   for (const [name, expression] of call.variables(aggregation.let as never)) {

@@ -299,7 +299,7 @@ function fill(call: StageCall): Promise<Stage> {
     stages.push({ name: "$setWindowFields", operand: $setWindowFields, at: call.at });
   if (given.length > 0)
     stages.push({ name: "$set", operand: documentOf(given), at: `${call.at}.$set` });
-  return call.within.compile(stages, call.within);
+  return call.within.compile(stages, call.within).then(({ stage }) => stage);
 }
 
 type Fields = [string, DocumentValue][];

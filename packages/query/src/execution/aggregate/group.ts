@@ -7,6 +7,7 @@
  * available memory. The order of the groups does.
  */
 import {
+  type AnyDocument,
   type DocumentValue,
   documentOf,
   entriesOf,
@@ -57,7 +58,38 @@ function group(call: StageCall): Stage {
       isDocument(call.operand) ? 15_955 : 15_947,
     );
   const fields = entriesOf(call.operand as never).filter(([name]) => name !== "_id");
-  return grouping(new Grouping(call, fields), idOf(call, id));
+  const accumulated = new Grouping(call, fields);
+  const evaluateId = idOf(call, id);
+  call.decoded = {
+    paths: call.paths,
+    keptPaths: [],
+    apply: (all, run) => groupedList(all, accumulated, evaluateId, run),
+  };
+  return grouping(accumulated, evaluateId);
+}
+
+/** The results of a `$group` whose whole input is this list. */
+function groupedList(
+  all: readonly AnyDocument[],
+  fields: Grouping,
+  evaluateId: Evaluator,
+  run: Evaluation,
+): AnyDocument[] {
+  const { steps, within } = fields.call;
+  const groups = new Groups(fields);
+  const numbers = new Map<string | number, number>();
+  for (const document of all) {
+    run.root = document;
+    run.spend(steps);
+    const id = run.weigh(evaluateId(run)) ?? null;
+    const key = keyOf(id, within.collation);
+    if (!numbers.has(key)) {
+      numbers.set(key, numbers.size);
+      groups.start(id);
+    }
+    groups.add(numbers.get(key)!, fields.inputsOf(run));
+  }
+  return groups.ids.map((_, number) => groups.documentOf(number));
 }
 
 /** In an `_id` that is an object of one field, MongoDB takes a missing value for `null`. */
@@ -200,10 +232,15 @@ export class Groups {
     return addInputs(this.columns, number, inputs, 0);
   }
 
-  resultOf(number: number, id: DocumentValue = this.ids[number]!): Soon<StoredDocument> {
-    const { names, call } = this.#fields;
+  documentOf(number: number, id: DocumentValue = this.ids[number]!): AnyDocument {
+    const { names } = this.#fields;
     const members = names.map((name, at) => [name, this.columns[at]!.result(number)] as const);
-    return call.run.encode(documentOf([["_id", id], ...members]), call.at);
+    return documentOf([["_id", id], ...members]);
+  }
+
+  resultOf(number: number, id?: DocumentValue): Soon<StoredDocument> {
+    const { run, at } = this.#fields.call;
+    return run.encode(this.documentOf(number, id), at);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Works out which documents and fields the first stage after a pipeline's query reads. The query may leave the rest
- * out.
+ * Works out which documents and fields the stages after a query or a join read. The query or the
+ * join may leave the rest out.
  */
 import {
   type AnyDocument,
@@ -10,7 +10,10 @@ import {
   memberOf,
 } from "@kvs/codec/internal";
 import { type GroupEnds } from "../../indexes/series/series-path.ts";
+import { indexOfName } from "../../language/document-path.ts";
+import { NO_MEMBER, type Paths } from "../../language/stored/path-reader.ts";
 import { type Need } from "../../plans/document-search.ts";
+import { listStageOf } from "./list-stages.ts";
 import { ignoresOrder } from "./order-needs.ts";
 import { flagOf } from "./stage-effects.ts";
 import { type StageCall } from "./stage.ts";
@@ -85,4 +88,74 @@ function pathOf(id: DocumentValue): string | undefined {
   const value =
     only !== undefined && other === undefined && !only[0].startsWith("$") ? only[1] : id;
   return typeof value === "string" && /^\$[^$]/u.test(value) ? value.slice(1) : undefined;
+}
+
+/**
+ * The paths of their input that these stages read or pass on. `undefined` stands for whole documents.
+ *
+ * @param after The paths that are read of their output.
+ */
+export function pathsReadBy(calls: readonly StageCall[], after?: Paths): Paths | undefined {
+  let all: Paths = [];
+  for (const call of calls) {
+    const summarizes = call.name === "$sortByCount" || call.name === "$bucket";
+    const { paths, keptPaths } = summarizes
+      ? { paths: call.paths, keptPaths: [] }
+      : (listStageOf(call) ?? {});
+    // A decoded document would move a name such as "7" to the front.
+    if (paths === undefined || keptPaths?.flat().some((name) => indexOfName(name) >= 0) === true)
+      return undefined;
+    all = all.concat(paths, keptPaths ?? []);
+    if (keptPaths !== undefined) return all;
+  }
+  return after && all.concat(after);
+}
+
+/** The paths of a join's matches that the later stages read or pass on. `undefined` stands for all. */
+export function joinedPathsOf(
+  as: readonly string[],
+  later: readonly StageCall[],
+): Paths | undefined {
+  const field = as.join(".");
+  if (later[0] !== undefined && keepsOnlyEmpty(later[0], field) && as.length === 1) {
+    const tested = pathsReadBy(later.slice(0, 1), []);
+    return tested && pathsBelow(as, tested);
+  }
+  const end = later.findIndex((call) => removes(call, field));
+  const read = end < 0 ? pathsReadBy(later) : pathsReadBy(later.slice(0, end), []);
+  return read && pathsBelow(as, read);
+}
+
+/** What these paths read of the documents in the array at `as`. */
+function pathsBelow(as: readonly string[], paths: Paths): Paths | undefined {
+  const below: (readonly string[])[] = [];
+  for (const path of paths) {
+    if (as.some((name, at) => at < path.length && path[at] !== name)) continue;
+    const rest = path.slice(as.length);
+    // A name such as "0" may stand for an element.
+    const isElement = rest.length > 0 && indexOfName(rest[0]!) >= 0;
+    if (rest.length === 0 || (isElement && rest[1] !== NO_MEMBER)) return undefined;
+    if (rest[0] !== NO_MEMBER) below.push(rest);
+  }
+  return below;
+}
+
+function removes({ name, operand }: StageCall, field: string): boolean {
+  if (name === "$unset") return [operand].flat().includes(field);
+  return name === "$project" && flagOf(new Map(entriesIn(operand)).get(field) ?? null) === false;
+}
+
+/** The conditions that hold only if the array `field` is empty. */
+const EMPTY_TESTS: readonly (readonly [suffix: string, operand: DocumentValue])[] = [
+  ["", []],
+  ["", { $eq: [] }],
+  ["", { $size: 0 }],
+  [".0", { $exists: false }],
+];
+
+function keepsOnlyEmpty({ name, operand }: StageCall, field: string): boolean {
+  const conditions = new Map(name === "$match" ? entriesIn(operand) : []);
+  return EMPTY_TESTS.some(
+    ([suffix, test]) => compareValues(conditions.get(field + suffix) ?? null, test) === 0,
+  );
 }

@@ -12,11 +12,13 @@ import {
 import { quote } from "@kvs/env/internal";
 import { idOf } from "../../rows/document-id.ts";
 import { elementsAt } from "../distinct.ts";
-import { type Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";
+import { type Value, isArray } from "../../language/expression/evaluation.ts";
 import { readExpression } from "../../language/expression/expression-compiler.ts";
 import { isUnsteady } from "../../plans/expression-bounds.ts";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
 import { EncodedList, EncodedPath } from "./encoded-parts.ts";
+import { equalityJoin } from "./equality-join.ts";
+import { localValues } from "./join-shape.ts";
 import { type StageMemory } from "./pipeline-memory.ts";
 import { PipelineQuery, joinFilter, joinPathOf } from "./pipeline-query.ts";
 import { RANKED_STAGES } from "./ranked-stages.ts";
@@ -122,9 +124,10 @@ async function lookup(call: StageCall): Promise<Stage> {
     `${call.at}.pipeline`,
   );
   const from = sourceOf(call, members.get("from"), stages);
-  const variables = call
-    .variables(members.get("let"))
-    .map(([name, given]) => [name, call.compile(given, name)] as const);
+  const givenVariables = call.variables(members.get("let"));
+  const variables = givenVariables.map(
+    ([name, given]) => [name, call.compile(given, name)] as const,
+  );
   const localPath = members.has("localField")
     ? call.path(members.get("localField"), "localField")
     : undefined;
@@ -150,15 +153,18 @@ async function lookup(call: StageCall): Promise<Stage> {
       memory.add(bound.reduce((bytes, [, value]) => bytes + heapBytes(value), heapBytes(wanted)));
       return wanted;
     });
-    yield* pipeline(NO_INPUT);
+    yield* pipeline.stage(NO_INPUT);
   }
   const isSameForAll =
     localPath === undefined && variables.length === 0 && call.within.parents.length === 0;
-  return joining(
+  const plain = joining(
     call,
     members.get("as"),
     isSameForAll && !isUnsteady(call.operand) ? remembering(call, find) : find,
   );
+  const as = call.outputPath(members.get("as"), "as");
+  const compiled = { call, as, localPath, variables: givenVariables, pipeline, inner, find };
+  return equalityJoin(compiled, plain);
 }
 
 function lookupMembers(call: StageCall): Members {
@@ -197,11 +203,6 @@ function sourceOf(
   return given === undefined && stages[0]?.name === "$documents"
     ? undefined
     : call.collection(given);
-}
-
-function localValues(evaluation: Evaluation, path: readonly string[]): readonly DocumentValue[] {
-  const values = evaluation.weigh(elementsAt(evaluation.root, path, 0));
-  return values.length === 0 ? [null] : values;
 }
 
 /**
@@ -308,7 +309,7 @@ async function unionWith(call: StageCall): Promise<Stage> {
   const stages = givenStages(members?.get("pipeline") ?? [], `${call.at}.pipeline`);
   const inner = call.inner();
   const from = sourceOf(call, members === undefined ? operand : nameOf(members), stages);
-  const pipeline = await inner.compile(stages, inner, from);
+  const { stage: pipeline } = await inner.compile(stages, inner, from);
   return async function* (input) {
     yield* input;
     call.enter(inner);
@@ -338,7 +339,8 @@ async function facet(call: StageCall): Promise<Stage> {
         `invalid facet ${quote(name)}: its name must not contain a dot, and its value must be an array of stages`,
         name.includes(".") ? 16_412 : 40_170,
       );
-    branches.push(await inner.compile(givenStages(pipeline, `${at}.${name}`, 40_171), inner));
+    const stages = givenStages(pipeline, `${at}.${name}`, 40_171);
+    branches.push((await inner.compile(stages, inner)).stage);
   }
   return async function* (input) {
     const memory = run.memory.reserve(at);

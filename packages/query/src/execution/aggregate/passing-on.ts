@@ -8,8 +8,16 @@ import { type Stage, type StageCall } from "./stage.ts";
 export interface DecodedStage {
   /** The paths that the stage itself reads. `undefined` if it needs whole documents. */
   readonly paths: Paths | undefined;
-  /** Returns the output for these documents, without changing them. It pays for its work through `run`. */
-  readonly apply: (documents: readonly AnyDocument[], run: Evaluation) => readonly AnyDocument[];
+  /** Set if its output has nothing else of its input than these paths, and what it computes. */
+  readonly keptPaths?: Paths | undefined;
+  /**
+   * Returns the output for these documents, without changing them, or `undefined` to decline them.
+   * It pays for its work through `run`.
+   */
+  readonly apply: (
+    documents: readonly AnyDocument[],
+    run: Evaluation,
+  ) => readonly AnyDocument[] | undefined;
   /** Does the same on slots, and prepares each output in `next`. `undefined` if it cannot fill the slots of `next`. */
   readonly inPlace?: (next: SlotSink) => Omit<SlotSink, "begin"> | undefined;
 }
@@ -21,6 +29,7 @@ export interface DecodedStage {
 export function passingOn(call: StageCall, stage: Stage, decoded: DecodedStage): Stage {
   const { paths, apply, inPlace } = decoded;
   if (paths === undefined) return stage;
+  call.decoded = decoded;
   const before = (next: DocumentSink): DocumentSink => {
     let count = 0;
     const counting = (later: SlotSink): SlotSink | undefined => {
@@ -40,6 +49,7 @@ export function passingOn(call: StageCall, stage: Stage, decoded: DecodedStage):
       paths: [...paths, ...next.paths],
       prepare(documents, run) {
         const output = apply(documents, run);
+        if (output === undefined) return false;
         count = output.length;
         return next.prepare(output, run);
       },

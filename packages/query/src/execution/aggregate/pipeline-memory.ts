@@ -27,6 +27,8 @@ export class PipelineMemory {
   readonly #maxBytes: number;
   readonly #isShared: boolean;
   readonly #held: Reservation;
+  /** Each empties a cache, and closes its memory. */
+  readonly #evictions = new Set<() => void>();
 
   constructor(space: SortSpace) {
     const { memory, decoding, quota } = space;
@@ -42,6 +44,7 @@ export class PipelineMemory {
     let bytes = 0;
     const tryAdd = (change: number, isNeeded: boolean): boolean => {
       const more = Math.max(change, -bytes); // sizes are estimates, so a stage may release too much
+      if (more > 0 && isNeeded) this.#evictFor(more);
       if (more > 0 && !this.#hasRoom(more, isNeeded)) return false;
       if (more > 0 && isNeeded) this.#quota?.require(more);
       bytes += more;
@@ -57,9 +60,33 @@ export class PipelineMemory {
     };
   }
 
+  /** @param evict Is called if a stage would fail for lack of memory. It must close the result. */
+  reserveCache(at: string, evict: () => void): CacheMemory {
+    const memory = this.reserve(at);
+    this.#evictions.add(evict);
+    const cache = {
+      isClosed: false,
+      tryAdd: (bytes: number) => !cache.isClosed && memory.tryAdd(bytes),
+      close: () => {
+        cache.isClosed = true;
+        this.#evictions.delete(evict);
+        memory.release();
+      },
+    };
+    return cache;
+  }
+
   /** Gives everything back. The stages' calls have no effect afterwards. */
   close(): void {
     this.#held.release();
+  }
+
+  #evictFor(bytes: number): void {
+    if (this.#evictions.size === 0) return;
+    for (const evict of this.#evictions) {
+      if (this.#hasRoom(bytes, true) && this.#quota?.hasSpare(bytes) !== false) return;
+      evict();
+    }
   }
 
   #hasRoom(bytes: number, isNeeded: boolean): boolean {
@@ -84,6 +111,12 @@ export class PipelineMemory {
     const details = { limitBytes, mongoCode: 146 };
     return new KvsError("MEMORY_LIMIT", `at ${at}: ${problem}`, { outcome: "none", details });
   }
+}
+
+/** The memory of something that a stage can do without. Once closed, it has no room. */
+export interface CacheMemory extends Pick<StageMemory, "tryAdd"> {
+  readonly isClosed: boolean;
+  close(): void;
 }
 
 /** The memory of one stage. Amounts are integers; a negative one gives memory back. */

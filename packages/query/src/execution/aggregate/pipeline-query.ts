@@ -48,10 +48,10 @@ export function takeQuery(
   { collection, ...options }: PipelineSource,
 ): PipelineQuery {
   const near = stages[0]?.name === GEO_NEAR ? stages.shift() : undefined;
-  const { conditions, sort, joinPath }: Selection =
+  const { conditions, sort, joinPath, filters }: Selection =
     near === undefined
       ? takeSelection(stages, within)
-      : { conditions: geoNearConditions(new StageCall(near, within)), sort: [] };
+      : { conditions: geoNearConditions(new StageCall(near, within)), sort: [], filters: [] };
   const { skip, limit } = takeCut(stages, within);
   if (near !== undefined) stages.unshift(near);
   const plan = within.run.holding({
@@ -59,10 +59,13 @@ export function takeQuery(
     limit,
   });
   plan.indexSearch?.prepareMeta(readersOfMeta(stages, within));
-  return new PipelineQuery(within, within.run.source(collection), plan, joinPath);
+  const query = new PipelineQuery(within, within.run.source(collection), plan, joinPath);
+  query.filters = filters;
+  return query;
 }
 
 interface Selection {
+  readonly filters: readonly AnyDocument[];
   readonly conditions: Conditions;
   readonly sort: ReturnType<typeof pairOf>[];
   readonly joinPath?: string | undefined;
@@ -72,7 +75,7 @@ function takeSelection(stages: GivenStage[], within: PipelineContext): Selection
   const isNext = (name: string): boolean => stages[0]?.name === name;
   const take = (): StageCall => new StageCall(stages.shift()!, within);
   const at = stages[0]?.at ?? "";
-  const filters: object[] = [];
+  const filters: AnyDocument[] = [];
   let sort: Selection["sort"] = [];
   let joinPath: string | undefined;
   for (;;) {
@@ -83,7 +86,7 @@ function takeSelection(stages: GivenStage[], within: PipelineContext): Selection
   }
   const conditions = parseConditions(filters, [...within.scope.variables.keys()]);
   refuseNear(conditions.indexSearch, at);
-  return { conditions, sort, joinPath };
+  return { filters, conditions, sort, joinPath };
 }
 
 function takeCut(stages: GivenStage[], within: PipelineContext): Pick<QueryPlan, "skip" | "limit"> {
@@ -152,11 +155,15 @@ export function joinFilter({ path, values }: JoinKey): AnyDocument {
 export class PipelineQuery {
   /** What the next stage reads of each document. */
   need: Need = "whole";
-  readonly #within: PipelineContext;
-  readonly #source: DocumentSource;
-  readonly #plan: QueryPlan;
+  /** The operands of the `$match` stages that it has replaced. */
+  filters: readonly AnyDocument[] = [];
+  /** How many documents all runs have examined. */
+  examinedCount = 0;
+  readonly source: DocumentSource;
+  readonly plan: QueryPlan;
   /** The `foreignField` of the join: the path at which a document must have one of the join's current values. */
-  readonly #joinPath: string | undefined;
+  readonly joinPath: string | undefined;
+  readonly #within: PipelineContext;
   #explains = false;
   #latest: QueryExecution | undefined;
   #table: JoinTable | "no room" | undefined;
@@ -172,9 +179,14 @@ export class PipelineQuery {
 
   constructor(within: PipelineContext, source: DocumentSource, plan: QueryPlan, joinPath?: string) {
     this.#within = within;
-    this.#source = source;
-    this.#plan = plan;
-    this.#joinPath = joinPath;
+    this.source = source;
+    this.plan = plan;
+    this.joinPath = joinPath;
+  }
+
+  /** Whether the latest run that was a query has scanned the collection. */
+  get isScan(): boolean {
+    return this.#latest?.isScan === true;
   }
 
   /** Turns on the recording for `explain`. Call it before the query runs, and call the returned function afterwards. */
@@ -221,17 +233,17 @@ export class PipelineQuery {
 
   #currentPlan(): QueryPlan {
     const key = this.#joinKey();
-    if (key === undefined) return this.#plan;
-    return narrowed(this.#plan, planWithin(this.#within, { filter: joinFilter(key) }));
+    if (key === undefined) return this.plan;
+    return narrowed(this.plan, planWithin(this.#within, { filter: joinFilter(key) }));
   }
 
   #joinKey(): JoinKey | undefined {
-    const path = this.#joinPath;
+    const path = this.joinPath;
     return path === undefined ? undefined : { path, values: this.#within.join!.values! };
   }
 
   #execute(): QueryExecution {
-    const execution = new QueryExecution(this.#currentPlan(), this.#source);
+    const execution = new QueryExecution(this.#currentPlan(), this.source);
     if (this.#explains) execution.prepareExplanation();
     return (this.#latest = this.#within.run.counting(execution));
   }
@@ -243,14 +255,15 @@ export class PipelineQuery {
     if (join === undefined) return;
     const { isScan } = execution;
     join.call.report.method = isScan ? "scan" : "index";
-    const wasted = documentsExamined - documentsReturned - this.#plan.skip;
+    const wasted = documentsExamined - documentsReturned - this.plan.skip;
     if (!isScan && wasted <= WASTED_DOCUMENTS_MAX) return;
     this.#examined = documentsExamined;
-    this.#wasted += isScan && documentsReturned < this.#plan.limit ? Infinity : Math.max(0, wasted);
+    this.#wasted += isScan && documentsReturned < this.plan.limit ? Infinity : Math.max(0, wasted);
   }
 
   #report(keys: number, documents: number): void {
     const { outermost: report } = this.#within;
+    this.examinedCount += documents;
     if (report === undefined) return;
     report.keysExamined = (report.keysExamined ?? 0) + keys;
     report.documentsExamined = (report.documentsExamined ?? 0) + documents;
@@ -258,18 +271,18 @@ export class PipelineQuery {
 
   /** The results of this run, if the table gives them with less work than a query. */
   async #fromTable(): Promise<Stream | undefined> {
-    if (this.#wasted === 0 || this.#table === "no room" || this.#plan.indexSearch !== undefined)
+    if (this.#wasted === 0 || this.#table === "no room" || this.plan.indexSearch !== undefined)
       return undefined;
     const keys = this.#keys();
     if (keys.length === 0 || (await this.#hasUnsortedMeta())) return undefined;
-    if (this.#table === undefined && this.#wasted >= (await this.#rows()))
+    if (this.#table === undefined && this.#wasted >= (await this.collectionRows()))
       this.#table = await this.#newTable(keys);
     if (!(this.#table instanceof JoinTable)) return undefined;
     const candidates = await this.#table.candidates(keys, this.#examined);
     if (candidates === undefined) return undefined;
     this.#within.join!.call.report.method = "hash";
     // If there is only one key, the table has already tested the join's values, and the plan need not test them again.
-    return this.#resultsAmong(candidates, keys.length === 1 ? this.#plan : this.#currentPlan());
+    return this.#resultsAmong(candidates, keys.length === 1 ? this.plan : this.#currentPlan());
   }
 
   /**
@@ -278,10 +291,10 @@ export class PipelineQuery {
    * documents.
    */
   async #hasUnsortedMeta(): Promise<boolean> {
-    this.#isSeries ??= (await this.#source.isSeries?.()) === true;
+    this.#isSeries ??= (await this.source.isSeries?.()) === true;
     if (!this.#isSeries) return false;
     const plan = this.#currentPlan();
-    return (await planForSource(plan, this.#source)) !== plan;
+    return (await planForSource(plan, this.source)) !== plan;
   }
 
   #resultsAmong(candidates: readonly StoredDocument[], plan: QueryPlan): Stream {
@@ -301,7 +314,7 @@ export class PipelineQuery {
    * filter `$eq` finds every document that the expression `$eq` finds, unless the value is an array.
    */
   #keys(): JoinKey[] {
-    const { filter, collation, scope } = this.#plan;
+    const { filter, collation, scope } = this.plan;
     const keys = conditionsOf(withComparisons(filter, collation, scope)).flatMap((node) => {
       const found = comparisonOf(node);
       if (found?.operator !== "$eq" && found?.operator !== "$in") return [];
@@ -312,9 +325,10 @@ export class PipelineQuery {
     return key === undefined ? keys : [key, ...keys];
   }
 
-  async #rows(): Promise<number> {
+  /** Estimates the number of documents in the collection. */
+  async collectionRows(): Promise<number> {
     if (this.#collectionRows !== undefined) return this.#collectionRows;
-    const view = await this.#source.open(this.#source.rule); // it reads no document
+    const view = await this.source.open(this.source.rule); // it reads no document
     const rows = await view?.rows.estimate(rowRange(view.space, undefined, undefined));
     return (this.#collectionRows = rows ?? 0);
   }
@@ -322,7 +336,7 @@ export class PipelineQuery {
   async #newTable(keys: readonly JoinKey[]): Promise<JoinTable | "no room"> {
     const within = this.#within;
     const table = new JoinTable(within, keys.map(({ path }) => path).slice(0, TABLE_PATHS_MAX));
-    const all = new QueryExecution(planWithin(within, {}), this.#source);
+    const all = new QueryExecution(planWithin(within, {}), this.source);
     const hasRoom = await table.fill(all.found(), within.join!.call.at);
     this.#report(0, all.meter.documentsExamined);
     return hasRoom ? table : "no room";

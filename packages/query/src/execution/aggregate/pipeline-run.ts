@@ -109,6 +109,10 @@ export class PipelineRun extends ManyFields implements Turns {
     return this.#documents.rows.thresholds;
   }
 
+  get budget(): SortSpace["budget"] {
+    return this.#space.budget;
+  }
+
   get shortcuts(): Shortcuts {
     return this.#documents.rows.shortcuts;
   }

@@ -10,7 +10,6 @@ import {
   memberOf,
 } from "@kvs/codec/internal";
 import { closestName, quote } from "@kvs/env/internal";
-import { type StageExplanation } from "@kvs/protocol";
 import { readExpression } from "../../language/expression/expression-compiler.ts";
 import { errorAt } from "../../language/expression/operator.ts";
 import { queryError } from "../../language/query-error.ts";
@@ -94,8 +93,10 @@ export interface Pipeline {
   readonly stage: Stage;
   /** The query that the leading stages became, or the search of the first stage. */
   readonly query: Pick<PipelineQuery, "explaining">;
-  /** One report for each stage after the query. The stages fill them in while the pipeline runs. */
-  readonly reports: readonly StageExplanation[];
+  /** The same as `query`, unless that is a search. */
+  readonly leading: PipelineQuery | undefined;
+  /** The stages after the query. They fill in their reports while the pipeline runs. */
+  readonly calls: readonly StageCall[];
 }
 
 /**
@@ -122,6 +123,8 @@ export async function compilePipeline(
     calls.push(new StageCall({ name, operand: checked, at }, within, left.slice(position + 1)));
     stages.push(await STAGES.get(name)!(calls.at(-1)!));
   }
+  for (const [position, call] of calls.entries())
+    if (call.name === "$lookup") call.later = calls.slice(position + 1);
   if (query !== undefined) query.need = needOf(calls);
   const counted = query && calls[0] && counting(calls[0], query);
   if (counted !== undefined) stages[0] = counted;
@@ -131,7 +134,7 @@ export async function compilePipeline(
       query === undefined || counted !== undefined ? input : query.found(),
     );
   const search = { explaining: () => () => calls[0]?.query };
-  return { stage, query: query ?? search, reports: calls.map(({ report }) => report) };
+  return { stage, query: query ?? search, leading: query, calls };
 }
 
 /** MongoDB's error codes for an `$out` or `$merge` within each of these stages. */

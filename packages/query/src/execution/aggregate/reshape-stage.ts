@@ -28,7 +28,8 @@ export function reshapeStage(call: StageCall): Stage {
       evaluation.spend(steps);
       return evaluate(evaluation) as AnyDocument;
     });
-  return passingOn(call, (input) => mapped(input, run, change), { paths, apply });
+  const keptPaths = "keptPaths" in reshaping ? reshaping.keptPaths : undefined;
+  return passingOn(call, (input) => mapped(input, run, change), { paths, keptPaths, apply });
 }
 
 /** Encodes the whole result. @param keptPaths `undefined` if the stage keeps members that it does not name. */

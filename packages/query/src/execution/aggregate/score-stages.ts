@@ -230,7 +230,7 @@ async function inputsOf(
     }
     check(stages, at);
     const within = call.inner();
-    const found = await within.compile(stages, within, source!.collection);
+    const { stage: found } = await within.compile(stages, within, source!.collection);
     inputs.push({ name, weight: weights.get(name) ?? 1, stages, within, found });
   }
   return inputs;

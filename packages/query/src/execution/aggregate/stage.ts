@@ -46,7 +46,9 @@ import type { Offer } from "../query-execution.ts";
 import { sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortSpec, byScore, parseSort } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
+import type { DecodedStage } from "./passing-on.ts";
 import { type PipelineRun } from "./pipeline-run.ts";
+import type { Pipeline } from "./pipeline.ts";
 import {
   type DocumentMeta,
   SCORE_NAMES,
@@ -130,7 +132,7 @@ export interface PipelineContext {
     stages: readonly GivenStage[],
     within: PipelineContext,
     collection?: string,
-  ) => Promise<Stage>;
+  ) => Promise<Pipeline>;
 }
 
 /**
@@ -144,6 +146,10 @@ export class StageCall extends Call {
   readonly report: Report;
   /** Set by a search when it ends: how it has read its index. */
   query: Explanation | undefined;
+  /** Set by a stage that can run on a list of decoded documents. */
+  decoded: DecodedStage | undefined;
+  /** For a `$lookup`, the calls of `following`, once the whole pipeline has been compiled. */
+  later: readonly StageCall[] = [];
   readonly #compiler: ExpressionCompiler;
   #reader: PathReader | "all" | undefined;
   /** All constants of a stage share one limit of work. */

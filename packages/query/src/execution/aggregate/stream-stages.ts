@@ -19,7 +19,7 @@ import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type FilterNode, type ValueTest } from "../../language/filter/filter-node.ts";
 import { costOf } from "../../language/filter/sliced-filter.ts";
 import { droppingLate } from "../../language/stored/document-sink.ts";
-import { type Paths } from "../../language/stored/path-reader.ts";
+import { NO_MEMBER, type Paths } from "../../language/stored/path-reader.ts";
 import { type DecodedStage, passingOn } from "./passing-on.ts";
 import { refuseNear } from "./geo-near.ts";
 import { type PipelineRun } from "./pipeline-run.ts";
@@ -110,10 +110,19 @@ const DECODED_BYTES_PER_STEP = 64;
 /** `undefined` if the filter has a test whose work its values do not bound, or that depends on the collection. */
 function pathsTestedBy(node: FilterNode): Paths | undefined {
   if (node.type === "not") return pathsTestedBy(node.filter);
-  if (node.type === "field") return isGeospatial(node.test) ? undefined : [node.path.split(".")];
+  if (node.type === "field") {
+    const names = node.path.split(".");
+    if (isGeospatial(node.test)) return undefined;
+    return [ignoresMembers(node.test) ? [...names, NO_MEMBER] : names];
+  }
   if (!("filters" in node)) return undefined;
   const parts = node.filters.map(pathsTestedBy);
   return parts.every((part) => part !== undefined) ? parts.flat() : undefined;
+}
+
+function ignoresMembers(test: ValueTest): boolean {
+  if (test.type === "compare") return isArray(test.value) && test.value.length === 0;
+  return test.type === "size" || test.type === "exists";
 }
 
 function isGeospatial(part: FilterNode | ValueTest): boolean {

@@ -168,22 +168,26 @@ function unwoundDecoded(
   return output;
 }
 
-function countMembers(document: AnyDocument): number {
+export function countMembers(document: AnyDocument): number {
   return document instanceof Map ? document.size : Object.keys(document).length;
 }
 
-/** Returns a copy with another value at a path that leads through objects. `undefined` removes the member. */
-function withValueAt(
+/**
+ * Returns a copy with another value at a path. Objects replace whatever else is on the way.
+ * `undefined` removes the member.
+ */
+export function withValueAt(
   document: AnyDocument,
   names: readonly string[],
   at: number,
   last: Value,
 ): AnyDocument {
   const name = names[at]!;
-  const value =
-    at === names.length - 1
-      ? last
-      : withValueAt(memberAt(document, name) as AnyDocument, names, at + 1, last);
+  let value = last;
+  if (at < names.length - 1) {
+    const member = memberAt(document, name);
+    value = withValueAt(isDocument(member) ? member : {}, names, at + 1, last);
+  }
   if (value === undefined) return documentOf(entriesOf(document).filter(([own]) => own !== name));
   if (document instanceof Map) return new Map(document).set(name, value);
   const copy = { ...(document as Record<string, DocumentValue>) };

@@ -150,7 +150,7 @@ test("a group of plain fields takes documents in their pages, in the order of al
 
 test("a join uses an index, a table if that fits, and else scans", () =>
   withThings(async ({ things, cramped }) => {
-    const end = [{ $project: { _id: 1 } }];
+    const end = [{ $project: { text: 1 } }];
     const byFields = { localField: "_id", foreignField: "group", pipeline: end };
     const byVariable = {
       let: { n: "$_id" },
