@@ -7,7 +7,7 @@ export interface TimeZones {
    * Returns the zone's offset from UTC at a given time, in seconds (positive if it is ahead of
    * UTC), or `undefined` if the zone does not exist.
    *
-   * Cost: a few microseconds, or milliseconds for the first use of a zone.
+   * Cost: up to a few microseconds, or milliseconds for the first use of a zone.
    *
    * @param name A name from the IANA database, such as `Europe/Berlin`.
    * @param utcMs Milliseconds since 1970, within the range of a `Date`.

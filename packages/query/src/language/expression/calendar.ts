@@ -44,12 +44,10 @@ export function zoneOf(value: Value, call: Call, run: Evaluation): Zone {
       'time zone names are not supported here; use an offset such as "+01:00"',
     );
   }
+  const isName = /^[A-Z][\w+/-]{0,63}$/.test(name) && !/^[A-Z]{4,}\//.test(name);
   const offsetMs = (utcMs: number): number => {
     run.spend(LOOKUP_STEPS);
-    const isName = /^[A-Z][\w+/-]{0,63}$/.test(name) && !/^[A-Z]{4,}\//.test(name);
-    const seconds = isName
-      ? zones.offsetSeconds(name, checkedDate(utcMs, call).getTime())
-      : undefined;
+    const seconds = isName ? zones.offsetSeconds(name, checkedMs(utcMs, call)) : undefined;
     if (seconds === undefined) {
       throw call.failed(
         `unknown time zone ${quote(name)}; use a name such as "Europe/Berlin", or an offset such as "+01:00"`,
@@ -84,7 +82,11 @@ export function fromLocal(localMs: number, zone: Zone, nearMs: number = localMs)
 }
 
 export function checkedDate(ms: number, call: Call): Date {
-  if (Math.abs(ms) <= DATE_MAX_MS) return toDate(ms);
+  return toDate(checkedMs(ms, call));
+}
+
+function checkedMs(ms: number, call: Call): number {
+  if (Math.abs(ms) <= DATE_MAX_MS) return ms;
   throw call.failed("the date is out of range: it must be within 100,000,000 days of 1970", 15);
 }
 
