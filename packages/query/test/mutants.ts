@@ -93,4 +93,25 @@ export const mutants = [
       "packages/query/test/execution/aggregate/equality-join.slow.test.ts": "a serializable join",
     },
   },
+  {
+    id: "query.merge-reverses-ties",
+    breaks: "a merge gives equal keys in the order of their runs",
+    file: "packages/query/src/language/sort/sorted-runs.ts",
+    find: "|| left - right",
+    replace: "|| right - left",
+    tests: {
+      "packages/query/test/language/sort/external-sorter.slow.test.ts": "keeps the earliest",
+    },
+  },
+  {
+    id: "query.stored-sort-key-ignores-collation",
+    breaks: "a sort key that is read from stored bytes follows the collation",
+    file: "packages/query/src/language/sort/sort-key-writer.ts",
+    find: "collate(decodeExactAt(data, at), collation)",
+    replace: "decodeExactAt(data, at)",
+    tests: {
+      "packages/query/test/language/sort/sort-key-writer.slow.test.ts":
+        "read from a stored document",
+    },
+  },
 ];

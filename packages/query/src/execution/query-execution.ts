@@ -38,6 +38,8 @@ import {
   WHOLE_DOCUMENT_COST,
   costOf,
 } from "../language/filter/sliced-filter.ts";
+import { type Projection } from "../language/projection/parse-projection.ts";
+import { selectBytes } from "../language/projection/select-bytes.ts";
 import { NO_COLLECTION } from "../plans/describe-plan.ts";
 import { DocumentSearch, type Need } from "../plans/document-search.ts";
 import { type Step, type Sink } from "../plans/plan-reader.ts";
@@ -96,6 +98,8 @@ export class QueryExecution extends ManyFields implements Turns {
   /** Made at their first use. */
   #storedTest: { readonly test: StoredTest | undefined } | undefined;
   #sortReader: PathReader | undefined;
+  /** The projection that documents get before they are sorted. */
+  #selection: Projection | undefined;
   /** Set once a sort with a limit holds enough documents. It drops those that come after all of them. */
   #dropLate: Sink["take"];
   #sliced: SlicedFilter | undefined;
@@ -191,6 +195,7 @@ export class QueryExecution extends ManyFields implements Turns {
       const search = await finish(this.#begin(need));
       if (search === undefined) return;
       if (!search.isSorted) {
+        this.#selectBeforeSort(need);
         const next = async (): Promise<Step | undefined> =>
           (await search.next()) ?? void (await search.close());
         for await (const documents of this.#sorted(next, this.plan.skip, this.plan.limit)) {
@@ -486,34 +491,70 @@ export class QueryExecution extends ManyFields implements Turns {
     this.#isSorting = true;
     const direction = this.#search!.positionDirection;
     const sorter = new ExternalSorter({
-      sort: direction === undefined ? sort : [...sort, { path: POSITION_PATH, direction }],
+      sort: direction === undefined ? sort : [...sort, { ...BY_POSITION, direction }],
       skip,
       limit,
       space,
       turns: this,
-      isSelective: this.plan.testCost > 0,
     });
     // Only this generator refers to `owner`. If a reader abandons the generator, both are collected, and the sorter is closed.
     const owner = { sorter };
     space.whenLost?.(owner, () => void sorter.close().catch(() => undefined));
     try {
       for (let step = await next(); step !== undefined; step = await next()) {
-        for (const match of await this.#test(step.documents, step.isDecided)) {
-          const key = withScores(match.key!, sort, match.document);
-          if (this.#paging?.follows(key) === false) continue;
-          const { document } = match;
-          const spilled = sorter.add(
-            document,
-            direction === undefined ? key : [...key, document.position],
-          );
-          if (spilled !== undefined) await spilled;
-        }
+        if (step.isDecided && this.#paging === undefined)
+          await this.#addMatches(sorter, step.documents);
+        else await this.#addTested(sorter, step);
         if (sorter.isFull && !this.#search!.isSorted) this.#dropLate ??= this.#dropperFor(sorter);
       }
       yield* sorter.sorted();
     } finally {
       await owner.sorter.close();
     }
+  }
+
+  /** Adds matches to a sort, with keys from their stored bytes where that is possible. */
+  async #addMatches(sorter: ExternalSorter, documents: readonly StoredDocument[]): Promise<void> {
+    const cost = this.plan.collation ? COLLATION_COST : 1;
+    for (const document of documents) {
+      const adding = sorter.readKey(document)
+        ? this.#add(sorter, document)
+        : this.#addTested(sorter, { documents: [document], isDecided: true });
+      if (adding !== undefined) await adding;
+      this.#unpaused += document.data.length * cost;
+      if (this.#unpaused >= PAUSE_WORK) await this.wait();
+    }
+  }
+
+  /** Adds the matches of a step to a sort, with keys from their decoded members. */
+  async #addTested(sorter: ExternalSorter, { documents, isDecided }: Step): Promise<void> {
+    const hasPosition = this.#search!.positionDirection !== undefined;
+    for (const { document, key: own } of await this.#test(documents, isDecided)) {
+      const key = withScores(own!, this.plan.sort, document);
+      if (this.#paging?.follows(key) === false) continue;
+      const adding = this.#add(sorter, document, hasPosition ? [...key, document.position] : key);
+      if (adding !== undefined) await adding;
+    }
+  }
+
+  #add(sorter: ExternalSorter, document: StoredDocument, key?: SortKey): Promise<void> | undefined {
+    if (this.#selection === undefined) return sorter.add(document, key);
+    const data = selectBytes(this.#selection, document, this);
+    return data instanceof Promise
+      ? data.then((long) => sorter.add({ id: undefined, data: long }, key))
+      : sorter.add({ id: undefined, data }, key);
+  }
+
+  /**
+   * Lets a sort of all matches hold their projections instead. The plan then has no projection left
+   * for the caller to apply. A page needs the fields of the sort for its token.
+   */
+  #selectBeforeSort(need: Need): void {
+    const { projection, skip, limit } = this.plan;
+    if (need !== "projected" || projection === undefined || projection.computed) return;
+    if (skip > 0 || limit < Infinity || this.#paging !== undefined) return;
+    this.#selection = projection;
+    this.#plan = { ...this.plan, projection: undefined };
   }
 
   #dropperFor(sorter: ExternalSorter): Sink["take"] {
@@ -667,8 +708,8 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 }
 
-/** Names the last value of a sort key, if that is the document's position in the insertion order. */
-const POSITION_PATH = parsePath("$natural");
+/** The last field of a sort, if the positions in the insertion order break its ties. */
+const BY_POSITION = { path: parsePath("$natural"), isPosition: true };
 /** The size of a page whose query has no limit. */
 const PAGE_DOCUMENTS_DEFAULT = 100;
 /** A long document takes so many times its length while it is tested: a walk holds it twice, and leaves as much garbage. */

@@ -1,6 +1,7 @@
-import { ByteWriter, type MemberNames, type Turns, copyBytes } from "@kvs/codec/internal";
+import { type MemberNames, copyBytes } from "@kvs/codec/internal";
 import { type Reservation, assert, isKvsError } from "@kvs/env/internal";
-import { KeySorter, type RowBytes } from "@kvs/txn/internal";
+import { type RowBytes } from "@kvs/txn/internal";
+import { EntryBuffer, NUMBERS_BYTES } from "../language/sort/entry-buffer.ts";
 import { chargeQuery } from "../language/sort/external-sorter.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, storedDocument } from "../rows/rows.ts";
@@ -18,32 +19,13 @@ const BYTES_MAX: number = 32 << 20;
 const USED_SHARE_MAX = 1 / 2;
 /** Memory is taken in steps. The first is taken when there is no room, too. */
 const STEP_BYTES: number = 1 << 20;
-/** What the lists and the sort take for an entry. */
-const NUMBERS_BYTES = 16;
-/** Entries between two looks at the clock: while they are computed, and while they are sorted. */
+/** Entries between two looks at the clock, while they are computed. */
 const SLICE_ENTRIES = 256;
-const SORT_SLICE_ENTRIES = 8192;
-
-/** Index entries in key order. Equal keys may repeat. */
-export interface SortedEntries {
-  readonly bytes: Uint8Array;
-  /** Three offsets into `bytes` for each entry, as `encodePuts` takes them. */
-  readonly bounds: readonly number[];
-}
-
-/** A piece of `SortedEntries` ends when it reaches either limit. */
-export interface PieceSize {
-  readonly entries: number;
-  readonly bytes: number;
-}
 
 /**
- * The index entries of many consecutive documents, for a build. They are gathered and sorted in one
- * array, without an object for each:
+ * The index entries of many consecutive documents, for a build.
  *
- *   │ key, value │ key, value │ key, value │ …
- *
- * Call `add` for each document, then `sortEntries` and `pieces`, and `release` in any case.
+ * Call `add` for each document, then sort and read `entries`, and call `release` in any case.
  */
 export class EntryRun {
   /**
@@ -51,16 +33,13 @@ export class EntryRun {
    * run, which may have some of its entries.
    */
   unfit: Uint8Array | undefined;
+  readonly entries: EntryBuffer = new EntryBuffer();
   readonly #rows: RowAccess;
   readonly #index: Index;
   readonly #names: MemberNames | "all";
   readonly #keys = new IndexKeys();
   readonly #flags: FoundFlags = { arrays: 0, isCut: false };
-  readonly #bytes = new ByteWriter({ initialBytes: 4096 });
-  /** An entry ends where the next key starts, so this list has one offset more than entries. */
-  readonly #keyStarts = new NumberList();
-  readonly #valueStarts = new NumberList();
-  #order: Int32Array | undefined;
+  readonly #bytes = this.entries.writer;
   readonly #held: Reservation;
   /** How many more documents the run may take. */
   #documentsLeft: number;
@@ -71,19 +50,18 @@ export class EntryRun {
     this.#index = index;
     this.#names = namesOf([index]);
     this.#held = chargeQuery(rows.sortSpace, STEP_BYTES);
-    this.#keyStarts.push(0);
   }
 
   /** Whether another document may be added. It takes memory for the run as that grows. */
   hasRoom(): boolean {
-    const isFull = this.#documentsLeft === 0 || this.#valueStarts.length >= ENTRIES_MAX;
+    const isFull = this.#documentsLeft === 0 || this.entries.count >= ENTRIES_MAX;
     return !isFull && this.unfit === undefined && this.#hasMemory();
   }
 
   #hasMemory(): boolean {
     const { memory } = this.#rows.sortSpace;
     // The arrays double when they grow.
-    const wantedBytes = 2 * (this.#bytes.position + NUMBERS_BYTES * this.#valueStarts.length);
+    const wantedBytes = 2 * (this.#bytes.position + NUMBERS_BYTES * this.entries.count);
     while (wantedBytes > this.#held.bytes) {
       if (this.#held.bytes >= BYTES_MAX) return false;
       if (memory.usedBytes > memory.limitBytes * USED_SHARE_MAX) return false;
@@ -144,8 +122,7 @@ export class EntryRun {
     assert(isEntryKey(this.#index, bytes.buffer, keyStart), "a run holds only its index's entries");
     const at = bytes.claim(value.length);
     copyBytes(bytes.buffer, at, value, 0, value.length);
-    this.#valueStarts.push(at);
-    this.#keyStarts.push(bytes.position);
+    this.entries.endEntry(at);
   }
 
   /** The keys of the flags that the entries need. */
@@ -153,61 +130,7 @@ export class EntryRun {
     return flagKeys(this.#index, this.#flags);
   }
 
-  async sortEntries(turns: Turns): Promise<void> {
-    const starts = this.#keyStarts.view().subarray(0, -1);
-    const sorter = new KeySorter(this.#bytes.buffer, starts, this.#valueStarts.view());
-    do await turns.wait();
-    while (!sorter.step(SORT_SLICE_ENTRIES));
-    this.#order = sorter.order;
-  }
-
-  /** The entries in key order. Those with equal keys are in the order in which they were added. */
-  *pieces(size: PieceSize): Iterable<SortedEntries> {
-    const order = this.#order;
-    assert(order !== undefined, "a run is sorted before it is read");
-    for (let next = 0; next < order.length;) {
-      const bounds = this.#boundsOf(order.subarray(next, next + size.entries), size.bytes);
-      next += bounds.length / 3;
-      yield { bytes: this.#bytes.buffer, bounds };
-    }
-  }
-
-  #boundsOf(entries: Int32Array, bytesMax: number): number[] {
-    const bounds: number[] = [];
-    for (let at = 0, bytes = 0; at < entries.length && bytes < bytesMax; at++) {
-      const entry = entries[at]!;
-      const start = this.#keyStarts.at(entry);
-      const end = this.#keyStarts.at(entry + 1);
-      bounds.push(start, this.#valueStarts.at(entry), end);
-      bytes += end - start;
-    }
-    return bounds;
-  }
-
   release(): void {
     this.#held.release();
-  }
-}
-
-/** A list of integers that grows, outside of the heap. */
-class NumberList {
-  length = 0;
-  #numbers = new Int32Array(256);
-
-  push(number: number): void {
-    if (this.length === this.#numbers.length) {
-      const grown = new Int32Array(2 * this.length);
-      grown.set(this.#numbers);
-      this.#numbers = grown;
-    }
-    this.#numbers[this.length++] = number;
-  }
-
-  at(place: number): number {
-    return this.#numbers[place]!;
-  }
-
-  view(): Int32Array {
-    return this.#numbers.subarray(0, this.length);
   }
 }

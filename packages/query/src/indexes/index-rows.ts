@@ -11,6 +11,7 @@ import {
 } from "@kvs/codec/internal";
 import { type Mutation, type RowBytes } from "@kvs/txn";
 import { collate } from "../language/collation/collation.ts";
+import { invertFrom } from "../language/stored/scalar-key.ts";
 import { SPACE_BYTES, keyOfRow, rowKey, rowKeyOfTail, spaceAt } from "../rows/rows.ts";
 import type { IndexLayout } from "./index-kind.ts";
 
@@ -76,11 +77,6 @@ export function writeFieldKey(
     writeValueKey(writer, order === "hashed" ? hashOf(collated) : collated);
   }
   if (order === -1) invertFrom(writer, from);
-}
-
-/** Turns the key of a field, which ends at the position of `writer`, into that of a descending field. */
-export function invertFrom({ buffer, position }: ByteWriter, from: number): void {
-  for (let at = from; at < position; at++) buffer[at] = ~buffer[at]!;
 }
 
 /** What a hashed field has in place of a value. */

@@ -5,7 +5,8 @@
  */
 import { ByteWriter } from "@kvs/codec";
 import { type Entry } from "@kvs/txn";
-import { idKeyOfEntry, invertFrom } from "../indexes/index-rows.ts";
+import { idKeyOfEntry } from "../indexes/index-rows.ts";
+import { invertFrom } from "../language/stored/scalar-key.ts";
 import { type SortSpec } from "../language/sort/sort-spec.ts";
 import { keyOfRow } from "../rows/rows.ts";
 import { type RowView } from "../rows/row-access.ts";

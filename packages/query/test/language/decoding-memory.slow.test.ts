@@ -40,9 +40,8 @@ test("a query is refused only if what it has to decode is too large", () =>
     await expect(things.count({ list: [1] })).rejects.toMatchObject(refusal);
     expect((await projected.next(4, MIB)).items).toHaveLength(4);
     await projected.close();
-    await expect(things.find({ sort: { within: 1 } }).toArray()).rejects.toMatchObject({
-      code: "QUERY_SORT_TOO_LARGE",
-    });
+    // A sort holds its keys as bytes, so it decodes only one of them at a time.
+    expect(await things.find({ sort: { within: 1 } }).toArray()).toHaveLength(4);
     expect(await things.find({ sort: { n: 1 }, limit: 1 }).toArray()).toMatchObject([{ n: 1 }]);
   }));
 

@@ -33,10 +33,12 @@ import {
   encodePuts,
 } from "@kvs/txn/internal";
 import { type Catalog } from "../../indexes/catalog.ts";
-import { EntryRun, type SortedEntries } from "../../indexes/entry-run.ts";
+import { EntryRun } from "../../indexes/entry-run.ts";
 import type { Index } from "../../indexes/index-kind.ts";
 import { type IndexEntry, progressAt, rowKeyOfEntry } from "../../indexes/index-rows.ts";
-import { SpilledRuns } from "../../indexes/spilled-runs.ts";
+import { chargeQuery } from "../../language/sort/external-sorter.ts";
+import { type SortedEntries, mergedPieces } from "../../language/sort/sorted-runs.ts";
+import { SpilledRuns } from "../../language/sort/spilled-runs.ts";
 import { behindKey } from "../../plans/range-reader.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { DoubtfulDocuments } from "./doubtful-documents.ts";
@@ -124,7 +126,7 @@ export class SortedPass {
         this.#doubtful.leaveOut(run.unfit);
         yield* this.#redo();
       }
-      await run.sortEntries(rows.budget);
+      await run.entries.sortKeys(rows.budget);
       const isLast = this.#isAtEnd || this.#doubtful.areMany || count === runsMax;
       if (isLast && count === 1) return true;
       if (!(await this.#trySpill(run, isLast))) return false;
@@ -163,8 +165,8 @@ export class SortedPass {
     const { sortSpace, budget } = this.#options.rows;
     if (sortSpace.temporaryFile === undefined) return false;
     try {
-      this.#spilled ??= new SpilledRuns(await sortSpace.temporaryFile(), sortSpace);
-      await this.#spilled.add(run, budget);
+      this.#spilled ??= new SpilledRuns(await sortSpace.temporaryFile(), chargeQuery(sortSpace, 0));
+      await this.#spilled.add([run.entries.cursor()], budget);
       if (isLast) await this.#spilled.complete();
     } catch (error) {
       if (!isKvsError(error)) throw error;
@@ -180,7 +182,9 @@ export class SortedPass {
     if (this.#lastRead === undefined) return true;
     this.#doubtful.ignoreFrom(behindKey(this.#lastRead));
     const size = { entries: BATCH_TIMES * sliceRows, bytes: BATCH_BYTES };
-    for await (const piece of (this.#spilled ?? this.#run!).pieces(size)) {
+    const cursors = this.#spilled?.cursors();
+    const pieces = cursors ? mergedPieces(cursors, size) : this.#run!.entries.pieces(size);
+    for await (const piece of pieces) {
       await requireRoom();
       if (!(await (index.isUnique ? this.#writeUnique(piece) : this.#writePlain(piece))))
         return false;

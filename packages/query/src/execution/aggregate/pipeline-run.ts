@@ -275,8 +275,7 @@ export class PipelineRun extends ManyFields implements Turns {
       const message = `a pipeline can run at most ${SORTS_MAX} sorts at once; use fewer facets`;
       throw queryError("QUERY_TOO_LARGE", message);
     }
-    const options = { sort, skip: 0, limit, space: this.#space, turns: this, isSelective: true };
-    const sorter = new ExternalSorter(options);
+    const sorter = new ExternalSorter({ sort, skip: 0, limit, space: this.#space, turns: this });
     this.#sorters.add(sorter);
     return sorter;
   }

@@ -1,6 +1,6 @@
 /** The stages that filter, change, cut and order documents. */
 import { type AnyDocument, type DocumentValue, documentOf, isDocument } from "@kvs/codec/internal";
-import { type Soon } from "@kvs/env";
+import { type Soon, andThen } from "@kvs/env/internal";
 import { type Offer, QueryExecution } from "../query-execution.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
 import { parsePath } from "../../language/document-path.ts";
@@ -174,21 +174,20 @@ export interface Sorting {
   readonly keyOf: (document: StoredDocument) => Soon<SortKey>;
   /** How many of the first documents are wanted. */
   readonly limit?: number;
-  /** True if the keys are those of `sortKeyOf`. Documents beyond the limit can then be dropped in their pages. */
+  /** True if the keys are those of `sortKeyOf`. They can then be read from stored bytes, also in the pages. */
   readonly isByFields?: boolean;
 }
 
 /** The documents in order, from the disk if they do not fit in memory. Equal ones keep their order. */
 export async function* sorted(input: Stream, run: PipelineRun, sorting: Sorting): Stream {
   let sorter: ExternalSorter | undefined;
-  const add = (document: StoredDocument, key: SortKey): Promise<void> | undefined =>
-    (sorter ??= run.beginSort(sorting.sort, sorting.limit)).add(document, key);
   if (sorting.isByFields === true && sorting.limit! < Infinity)
     input.offerTo?.({ documents: droppingLate(sorting.sort, () => sorter), onlyDrops: true });
   try {
     await visitAll(input, run, (document) => {
-      const key = sorting.keyOf(document);
-      return key instanceof Promise ? key.then((late) => add(document, late)) : add(document, key);
+      sorter ??= run.beginSort(sorting.sort, sorting.limit);
+      if (sorting.isByFields === true && sorter.readKey(document)) return sorter.add(document);
+      return andThen(sorting.keyOf(document), (key) => sorter!.add(document, key));
     });
     if (sorter !== undefined) yield* mapped(sorter.sorted(), run, (each) => each); // in smaller batches
   } finally {

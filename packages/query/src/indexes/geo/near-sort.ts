@@ -39,7 +39,6 @@ export class NearSortReader implements DocumentReader {
       space,
       // The turns of a query refer to this reader, which would then never count as lost.
       turns: space.budget ?? turns,
-      isSelective: true,
     });
     space.whenLost?.(this, closerOf(sorter));
     this.#deps = deps;

@@ -1,22 +1,8 @@
-import {
-  type ByteWriter,
-  decodeExact,
-  encodeUtf8,
-  encodedValueEnd,
-  isEncodedArray,
-  isEncodedObject,
-  isReadableKey,
-  writeUtf8Key,
-  writeValueKey,
-} from "@kvs/codec/internal";
-import {
-  MISSING,
-  numberAt,
-  offsetOfPath,
-  textStart,
-} from "../../language/stored/encoded-values.ts";
+import { encodeUtf8, isEncodedArray, isEncodedObject } from "@kvs/codec/internal";
+import { MISSING, offsetOfPath } from "../../language/stored/encoded-values.ts";
+import { invertFrom, writeScalar } from "../../language/stored/scalar-key.ts";
 import type { Index, IndexLayout } from "../index-kind.ts";
-import { invertFrom, writeFieldKey } from "../index-rows.ts";
+import { writeFieldKey } from "../index-rows.ts";
 
 /**
  * Writes the fields of an ordered index straight from an encoded document: the fast path beside ordered-entries.ts, for
@@ -47,26 +33,4 @@ export function encodedFields(index: IndexLayout): Index["writeFields"] {
     }
     return covers;
   };
-}
-
-/** Appends the key of the value at `at`. Returns whether the value can be read back from it. */
-function writeScalar(writer: ByteWriter, bytes: Uint8Array, at: number): boolean {
-  const start = textStart(bytes, at);
-  if (start >= 0) {
-    writeUtf8Key(writer, bytes, start, encodedValueEnd(bytes, at));
-    return true;
-  }
-  const number = numberAt(bytes, at);
-  // The exact value of a long, or of a double without a fraction, is no plain number.
-  const isPlain = isInt(bytes[at]!) || (bytes[at] === FLOAT_64 && Math.floor(number) < number);
-  const value = isPlain ? number : decodeExact(bytes.subarray(at, encodedValueEnd(bytes, at)));
-  writeValueKey(writer, value);
-  return isPlain || isReadableKey(value);
-}
-
-/** The first bytes of values are those of docs/formats/document.md. */
-const FLOAT_64 = 0xcb;
-
-function isInt(token: number): boolean {
-  return token < 0x80 || token >= 0xe0 || (token >= 0xcc && token <= 0xd2 && token !== 0xcf);
 }

@@ -1,9 +1,16 @@
 import {
-  ByteSlabs,
+  type AnyDocument,
+  ByteReader,
+  ByteWriter,
   type DocumentValue,
+  Double,
   ListedObject,
   type Turns,
   chunksOf,
+  compareRanges,
+  decodeExactAt,
+  encodeDocument,
+  entriesOf,
   isDate,
 } from "@kvs/codec/internal";
 import {
@@ -17,20 +24,20 @@ import {
 import { type MemoryLimits, type OwnedQuota } from "@kvs/protocol/internal";
 import { type TemporaryFile } from "@kvs/txn";
 import { DecodingMemory } from "../decoding-memory.ts";
+import { type DocumentMeta, metaOf, withMeta } from "../document-meta.ts";
 import { queryError } from "../query-error.ts";
-import { RUN_ITEMS, sortInTurns } from "./sort-in-turns.ts";
-import { type SortKey, compareSortKeys, compareSortValues } from "./sort-key.ts";
+import { readsStoredBytes } from "../stored/work-limit.ts";
+import { type BufferCursor, EntryBuffer, NUMBERS_BYTES } from "./entry-buffer.ts";
+import { type SortKey } from "./sort-key.ts";
+import { SortKeyWriter } from "./sort-key-writer.ts";
 import { type SortSpec } from "./sort-spec.ts";
 import {
-  type EntrySource,
-  MemoryRun,
-  type SortEntry,
-  type SortPlace,
-  SortedRuns,
+  type PieceSize,
+  type RunCursor,
   type StoredDocument,
-  mergeRuns,
+  mergedPieces,
 } from "./sorted-runs.ts";
-import { type Comparator, TopK } from "./top-k.ts";
+import { BLOCK_BYTES, MERGE_BYTES, type SpilledRun, SpilledRuns } from "./spilled-runs.ts";
 import { type FilterMemory } from "../filter-memory.ts";
 
 /** What sorts may use. */
@@ -85,13 +92,17 @@ const SHARE_OF_ALL = 0.75;
 const STEP_BYTES: number = 1 << 20;
 /** The same under a quota, which refuses a sort if the first step does not fit. Most sorts are small. */
 const QUOTA_STEP_BYTES: number = 128 << 10;
-/** Runs that are merged at once: each has 32 KiB in memory. */
-const RUNS_MAX = 128;
-/**
- * What the heap holds of a document beside its bytes: entry, key, id, and the object of its bytes. Measured
- * over 100,000 documents sorted by one text: 349 bytes.
- */
-const ENTRY_BYTES = 360;
+/** A merge takes at most this part of the memory of its sort, which decides how many runs it reads. */
+const MERGE_SHARE = 1 / 4;
+const MERGED_RUNS_MIN = 4;
+/** A buffer is sorted with few pauses, so it is bounded. Between these bounds, buffers grow with the sort. */
+const BUFFER_BYTES = { min: 256 << 10, max: 4 << 20 };
+/** Pruning has a fixed cost, so a sort with a small limit waits until it holds this much. */
+const PRUNED_MIN = { entries: 64, bytes: 256 << 10 };
+/** When memory is full, pruning must remove this part of the limit. Otherwise the sort spills. */
+const PRUNED_SHARE_MIN = 1 / 8;
+/** The documents that are given out at once. */
+const BATCH: PieceSize = { entries: 256, bytes: 256 << 10 };
 
 export interface ExternalSorterOptions {
   readonly sort: SortSpec;
@@ -100,47 +111,39 @@ export interface ExternalSorterOptions {
   readonly limit: number;
   readonly space: SortSpace;
   readonly turns: Turns;
-  readonly runsMax?: number;
-  /**
-   * Whether the source has more documents than are added. Documents share memory with their neighbours there, so
-   * one that is held by itself would keep much more than its own bytes.
-   */
-  readonly isSelective?: boolean;
 }
 
 /**
  * Sorts documents that come one by one, in as much memory as there is; the rest goes to a temporary file.
  *
- * 1. Documents are held as they are stored: decoded they take up to fifty times as much.
- * 2. What has no room is sorted and written as a run. The runs, and what is in memory at the end, are merged
- *    while they are read.
- * 3. With a limit only the first `skip + limit` are kept, in memory and in each run.
+ *   entry   key (sort-key-writer.ts), string id (varString), `DocumentMeta` (varBytes), document
+ *
+ * 1. Entries are copied into buffers, and are ordered by the bytes of their keys alone. Buffers and
+ *    runs stay in the order of arrival, so the sort is stable.
+ * 2. When memory is full, all buffers are merged into one run of the file. The runs are merged
+ *    while they are read. If they are too many, groups of them are first merged into a new file.
+ * 3. With a limit, the buffers are pruned to the first `skip + limit` entries whenever they hold
+ *    twice as many. The last key that stays is the cutoff for the documents that follow.
  * 4. `close` gives everything back, at any moment.
  *
  * Sorting only the keys would cost a random read for each document, and the keys of a large collection do not fit in memory
  * either. The file is deleted as soon as it is open, so a killed process leaves no gigabytes behind.
- *
- * Source: Knuth, The Art of Computer Programming, volume 3, 5.4.
  */
 export class ExternalSorter extends ManyFields {
   readonly #options: ExternalSorterOptions;
-  readonly #compare: Comparator<SortPlace>;
+  readonly #key: SortKeyWriter;
   readonly #countMax: number;
   readonly #shareBytes: number;
   readonly #stepBytes: number;
-  readonly #slabs = new ByteSlabs();
-  #first: TopK<HeldEntry> | undefined;
-  /** The latest entries of `#first`, whose documents all lie in one buffer of their source. */
-  readonly #uncopied: HeldEntry[] = [];
-  #all: HeldEntry[] = [];
-  #runs: SortedRuns | undefined;
-  /** Whatever comes after it is not among those that are asked for. */
-  #cutoff: SortEntry | undefined;
-  #sequence = 0;
+  #buffers: EntryBuffer[] = [];
+  /** The entries in the buffers, and in the file. */
+  #heldCount = 0;
+  #spilledCount = 0;
+  /** The memory of the buffers, and what the last buffer can still take. */
   #heldBytes = 0;
-  /** The largest key in memory, and that of each run: a merge holds one key of each run decoded. */
-  #keyBytes = 0;
-  #runKeyBytes: number[] = [];
+  #roomBytes = 0;
+  #spilled: SpilledRuns | undefined;
+  #cutoff: Uint8Array | undefined;
   /** Taken of the budget. */
   readonly #taken: Reservation;
   #fileBytes = 0;
@@ -150,67 +153,65 @@ export class ExternalSorter extends ManyFields {
     super();
     const { sort, skip, limit, space } = options;
     this.#options = options;
-    this.#compare = placeComparator(sort);
+    this.#key = new SortKeyWriter(sort);
     // More than can be counted is no limit.
     this.#countMax = Number.isSafeInteger(skip + limit) ? skip + limit : Infinity;
     this.#shareBytes = Math.min(space.memory.limitBytes * SHARE, space.queryBytes ?? Infinity);
-    this.#first = this.#newFirst();
     this.#stepBytes = space.quota === undefined ? STEP_BYTES : QUOTA_STEP_BYTES;
     space.quota?.require(this.#stepBytes);
     this.#taken = chargeQuery(space, this.#stepBytes);
   }
 
-  /** Whether it holds as many documents as are asked for, so that `isTooLate` may be true. */
+  /** Whether it has a cutoff, so that `isTooLate` may be true. */
   get isFull(): boolean {
-    return (this.#first?.last ?? this.#cutoff) !== undefined;
+    return this.#cutoff !== undefined;
   }
 
   /**
-   * Whether a document would not be among those that are asked for.
+   * Whether a document is known not to be among those that are asked for.
    *
    * @param key Its key, or the first values of that.
    */
   isTooLate(key: SortKey): boolean {
-    const last = this.#first?.last ?? this.#cutoff;
-    if (last === undefined) return false;
-    const { sort } = this.#options;
-    for (let at = 0; at < key.length; at++) {
-      const order = compareSortValues(key[at], last.key[at]) * sort[at]!.direction;
-      if (order !== 0) return order > 0;
-    }
-    return key.length === sort.length;
+    if (this.#cutoff === undefined) return false;
+    this.#key.write(key);
+    const order = this.#compareWith(this.#cutoff);
+    return order > 0 || (order === 0 && key.length === this.#options.sort.length);
+  }
+
+  /** Tries to take the key for the next `add` from the bytes of a document. Returns whether it has. */
+  readKey(document: StoredDocument): boolean {
+    return readsStoredBytes(this.#options.turns) && this.#key.tryWriteStored(document);
   }
 
   /**
-   * Takes one document; its bytes stay as they are.
+   * Takes a copy of one document.
    *
+   * @param key Absent right after `readKey` has returned true.
    * @returns What to wait for before the next one, if anything.
    * @throws {KvsError} `QUERY_SORT_TOO_LARGE`; errors of the disk.
    */
-  add(document: StoredDocument, key: SortKey): Promise<void> | undefined {
-    const keyBytes = sizeOf(key);
-    this.#keyBytes = Math.max(this.#keyBytes, keyBytes);
-    const bytes = document.data.length + ENTRY_BYTES + keyBytes;
-    const entry = {
-      key,
-      first: key[0],
-      sequence: this.#sequence++,
-      document,
-      bytes,
-      isDropped: false,
-    };
-    if (this.#cutoff !== undefined && this.#compare(entry, this.#cutoff) > 0) return undefined;
-    if (this.#first === undefined) {
-      if (this.#options.isSelective) entry.document = this.#copyOf(document);
-      this.#all.push(entry);
-    } else {
-      const last = this.#first.push(entry);
-      if (last !== undefined) last.isDropped = true;
-      if (last !== entry) this.#copyLater(entry);
-      this.#heldBytes -= last?.bytes ?? 0;
-    }
-    this.#heldBytes += bytes;
-    return this.#reserveMemory() ? undefined : this.#spill();
+  add(document: StoredDocument, key?: SortKey): Promise<void> | undefined {
+    if (key !== undefined) this.#key.write(key);
+    if (this.#cutoff !== undefined && this.#compareWith(this.#cutoff) >= 0) return undefined;
+    const { id = "", data } = document;
+    const meta = metaOf(document);
+    const metaBytes = meta === undefined ? NO_BYTES : encodeDocument(meta);
+    const { buffer: keyBytes, position: keyLength } = this.#key.bytes;
+    const mostBytes = keyLength + LENGTHS_BYTES + 3 * id.length + metaBytes.length + data.length;
+    const buffer = this.#bufferFor(mostBytes);
+    const { writer } = buffer;
+    const start = writer.position;
+    writer.bytesOf(keyBytes, 0, keyLength);
+    if (id === "") writer.u8(0);
+    else writer.varString(id);
+    if (meta === undefined) writer.u8(0);
+    else writer.varBytes(metaBytes);
+    writer.bytes(data);
+    this.#endEntry(buffer, start, keyLength);
+    if (!this.#reserveMemory()) return this.#makeRoom();
+    const isWorthIt = this.#heldCount >= PRUNED_MIN.entries || this.#heldBytes >= PRUNED_MIN.bytes;
+    return isWorthIt && this.#heldCount >= 2 * this.#countMax ? this.#prune() : undefined;
   }
 
   /**
@@ -218,73 +219,68 @@ export class ExternalSorter extends ManyFields {
    * are given: who has all that it wants may leave the walk as it is.
    */
   async *sorted(): AsyncGenerator<readonly StoredDocument[], void, undefined> {
-    const { skip, limit, turns } = this.#options;
-    const entries = await this.#takeSorted();
-    if (this.#runs === undefined) {
-      const to = Math.min(skip + limit, entries.length);
-      for (let at = skip; at < to; at += BATCH_DOCUMENTS) {
-        if (at + BATCH_DOCUMENTS >= to) await this.close();
-        yield entries.slice(at, Math.min(at + BATCH_DOCUMENTS, to)).map(({ document }) => document);
-        await turns.wait(); // decoding them takes the caller longer than the sort took
-      }
-      return;
+    const { skip, turns } = this.#options;
+    const range = {
+      from: skip,
+      to: Math.min(this.#countMax, this.#heldCount + this.#spilledCount),
+    };
+    let left = range.to - range.from;
+    if (left <= 0) return;
+    const cursors = await (this.#spilled === undefined ? this.#sortBuffers() : this.#openRuns());
+    const writer = new ByteWriter({ initialBytes: Math.min(this.#heldBytes, BATCH.bytes) + 1 });
+    for await (const { bounds } of mergedPieces(cursors, BATCH, writer, range)) {
+      left -= bounds.length / 3;
+      if (left <= 0) await this.close();
+      if (bounds.length > 0) yield documentsIn(writer.take(), bounds);
+      await turns.wait();
     }
-    const sources: EntrySource[] = [...(await this.#readRuns()), new MemoryRun(entries)];
-    let batch: StoredDocument[] = [];
-    let bytes = 0;
-    let left = limit;
-    for await (const { document } of mergeRuns(sources, this.#compare, { skip, turns })) {
-      if (left-- <= 0) break;
-      batch.push(document);
-      bytes += document.data.length;
-      if (batch.length < BATCH_DOCUMENTS && bytes < BATCH_BYTES) continue;
-      yield batch;
-      batch = [];
-      bytes = 0;
-    }
-    await this.close();
-    yield batch;
   }
 
   /** Gives memory and file back. A second call does nothing. */
   async close(): Promise<void> {
-    this.#all = [];
-    this.#first = undefined;
-    this.#uncopied.length = 0;
+    this.#dropBuffers();
     this.#taken.release();
     this.#chargeFile(0);
-    const runs = this.#runs;
-    this.#runs = undefined;
-    await runs?.close();
+    const spilled = this.#spilled;
+    this.#spilled = undefined;
+    await spilled?.close();
   }
 
-  #newFirst(): TopK<HeldEntry> | undefined {
-    return this.#countMax === Infinity
-      ? undefined
-      : new TopK<HeldEntry>(this.#compare, this.#countMax);
+  /** Compares the latest key with as much of another. No key of a field is the beginning of another. */
+  #compareWith(other: Uint8Array): number {
+    const { buffer, position } = this.#key.bytes;
+    return compareRanges(buffer, 0, position, other, 0, Math.min(position, other.length));
   }
 
-  #copyOf(document: StoredDocument): StoredDocument {
-    return { ...document, data: this.#slabs.copy(document.data, 0, document.data.length) };
-  }
-
-  /**
-   * A kept document must not hold on to the memory of its neighbors. It is copied once the documents come from other
-   * memory, because most are dropped before that if they arrive in the opposite order, as the newest of a collection do.
-   */
-  #copyLater(entry: HeldEntry): void {
-    const first = this.#uncopied[0]?.document.data.buffer;
-    if (first !== entry.document.data.buffer || this.#uncopied.length >= UNCOPIED_MAX)
-      this.#copyKept();
-    this.#uncopied.push(entry);
-  }
-
-  #copyKept(): void {
-    for (const entry of this.#uncopied) {
-      const { document } = entry;
-      if (!entry.isDropped) entry.document = { ...document, data: document.data.slice() };
+  /** Returns a buffer with room for an entry of this length. Only the first buffer grows by copying. */
+  #bufferFor(entryBytes: number): EntryBuffer {
+    const neededBytes = entryBytes + NUMBERS_BYTES;
+    if (neededBytes > this.#roomBytes) {
+      const { min, max } = BUFFER_BYTES;
+      const usualBytes = Math.max(min, Math.min(Math.floor(this.#heldBytes / 2), max));
+      // Long entries get buffers of their own, because they would leave much of a usual one unused.
+      const bytes = neededBytes > usualBytes / 8 ? neededBytes : usualBytes;
+      this.#heldBytes += this.#roomBytes;
+      this.#roomBytes = bytes;
+      const grows = this.#buffers.length === 0 && bytes === usualBytes;
+      this.#buffers.push(new EntryBuffer(grows ? undefined : bytes));
     }
-    this.#uncopied.length = 0;
+    return this.#buffers.at(-1)!;
+  }
+
+  #endEntry(buffer: EntryBuffer, start: number, keyBytes: number): void {
+    const bytes = buffer.writer.position - start + NUMBERS_BYTES;
+    buffer.endEntry(start + keyBytes);
+    this.#heldCount++;
+    this.#heldBytes += bytes;
+    this.#roomBytes -= bytes;
+  }
+
+  #dropBuffers(): void {
+    this.#buffers = [];
+    this.#heldCount = 0;
+    this.#heldBytes = 0;
+    this.#roomBytes = 0;
   }
 
   #reserveMemory(): boolean {
@@ -297,19 +293,84 @@ export class ExternalSorter extends ManyFields {
     return this.#taken.tryAdd(bytes);
   }
 
+  async #makeRoom(): Promise<void> {
+    const excess = this.#heldCount - this.#countMax;
+    if (excess >= 0) await this.#prune();
+    if (excess < this.#countMax * PRUNED_SHARE_MIN || !this.#reserveMemory()) await this.#spill();
+  }
+
+  async #sortBuffers(): Promise<BufferCursor[]> {
+    const buffers = this.#buffers;
+    for (const buffer of buffers) await buffer.sortKeys(this.#options.turns);
+    return buffers.map((buffer) => buffer.cursor());
+  }
+
+  /** Rule 3. Each buffer is released once its first entries are copied, so pruning needs little memory. */
+  async #prune(): Promise<void> {
+    const { turns } = this.#options;
+    const buffers = this.#buffers;
+    const counts = await this.#findCutoff();
+    this.#dropBuffers();
+    for (const count of counts) {
+      const cursor = buffers.shift()!.cursor();
+      while (cursor.next() && cursor.passed < count) {
+        const { bytes, keyFrom, keyTo, valueTo } = cursor;
+        const buffer = this.#bufferFor(valueTo - keyFrom);
+        const start = buffer.writer.position;
+        buffer.writer.bytesOf(bytes, keyFrom, valueTo);
+        this.#endEntry(buffer, start, keyTo - keyFrom);
+      }
+      await turns.wait();
+    }
+  }
+
+  /** Sets the cutoff. Returns how many entries of each buffer are among those that are asked for. */
+  async #findCutoff(): Promise<number[]> {
+    const cursors = await this.#sortBuffers();
+    const last = { from: this.#countMax - 1, to: this.#countMax };
+    for await (const { bytes, bounds } of mergedPieces(cursors, BATCH, undefined, last)) {
+      if (bounds.length > 0) this.#cutoff = bytes.slice(bounds[0], bounds[1]);
+      await this.#options.turns.wait();
+    }
+    return cursors.map(({ passed }) => passed);
+  }
+
   /** Writes what is in memory as one run. */
   async #spill(): Promise<void> {
-    const { space, turns, runsMax = RUNS_MAX } = this.#options;
-    if (space.temporaryFile === undefined) throw tooLarge(this.#shareBytes, "memory");
-    const entries = await this.#takeSorted();
-    if (this.#runs !== undefined && this.#runs.count >= runsMax) await this.#mergeAll();
-    this.#noteRunKey();
-    this.#runs ??= new SortedRuns(await space.temporaryFile());
-    await this.#runs.add(entries, turns);
-    this.#requireDisk(this.#runs.sizeBytes);
-    if (entries.length === this.#countMax) this.#cutoff = entries.at(-1);
-    this.#heldBytes = 0;
+    const spilled = (this.#spilled ??= await this.#newFile());
+    await spilled.add(await this.#sortBuffers(), this.#options.turns);
+    this.#requireDisk(spilled.sizeBytes);
+    this.#spilledCount += this.#heldCount;
+    this.#dropBuffers();
     this.#taken.resize(this.#stepBytes);
+  }
+
+  async #newFile(): Promise<SpilledRuns> {
+    const { space } = this.#options;
+    if (space.temporaryFile === undefined) throw tooLarge(this.#shareBytes, "memory");
+    return new SpilledRuns(await space.temporaryFile(), chargeQuery(space, 0));
+  }
+
+  /** Rule 2. The last run is spilled too, so that the sort holds little memory while it is read. */
+  async #openRuns(): Promise<RunCursor[]> {
+    const mergeBytes = Math.min(MERGE_BYTES, this.#shareBytes * MERGE_SHARE);
+    let spilled = this.#spilled!;
+    if (this.#heldCount > 0) await this.#spill();
+    this.#taken.release();
+    for (;;) {
+      await spilled.complete();
+      const groups = groupsToMerge(spilled.runs, mergeBytes);
+      if (groups.length === 1) return spilled.cursors(spilled.runs, mergeBytes);
+      const merged = await this.#newFile();
+      this.#spilled = merged;
+      try {
+        for (const runs of groups)
+          await merged.add(spilled.cursors(runs, mergeBytes), this.#options.turns);
+      } finally {
+        await spilled.close();
+      }
+      spilled = merged;
+    }
   }
 
   /** @throws {KvsError} `QUERY_SORT_TOO_LARGE` unless the file may have this length. */
@@ -327,68 +388,58 @@ export class ExternalSorter extends ManyFields {
     if (files !== undefined) files.usedBytes += bytes - this.#fileBytes;
     this.#fileBytes = bytes;
   }
+}
 
-  /** @throws {KvsError} `QUERY_SORT_TOO_LARGE` if the runs could not be merged with one more. */
-  #noteRunKey(): void {
-    this.#runKeyBytes.push(this.#keyBytes);
-    this.#keyBytes = 0;
-    const maxBytes = this.#options.space.decoding?.maxBytes ?? Infinity;
-    if (this.#runKeyBytes.reduce((sum, bytes) => sum + bytes) <= maxBytes) return;
-    const message = `the sort keys need more than ${maxBytes} bytes of memory at once; sort by a shorter field`;
-    throw queryError("QUERY_SORT_TOO_LARGE", message, { maxBytes });
-  }
+const NO_BYTES = new Uint8Array(0);
+/** The lengths of an id and of a `DocumentMeta` take at most so many bytes. */
+const LENGTHS_BYTES = 8;
 
-  /** Makes one run of all, in a file of its own. */
-  async #mergeAll(): Promise<void> {
-    const before = this.#runs!;
-    const merged = new SortedRuns(await this.#options.space.temporaryFile!());
-    try {
-      const { turns } = this.#options;
-      const sources = await this.#readRuns();
-      await merged.add(mergeRuns(sources, this.#compare, { skip: 0, turns }), turns);
-    } catch (error) {
-      await merged.close();
-      throw error;
+/**
+ * Divides runs into groups of neighbors whose blocks fit in `memoryBytes`, and whose keys do too.
+ * A group may exceed that to reach the smallest size that makes progress.
+ */
+function groupsToMerge(runs: readonly SpilledRun[], memoryBytes: number): SpilledRun[][] {
+  const runsMax = Math.max(MERGED_RUNS_MIN, Math.floor(memoryBytes / BLOCK_BYTES));
+  const groups: SpilledRun[][] = [[]];
+  let keyBytes = 0;
+  for (const run of runs) {
+    const { length } = groups.at(-1)!;
+    keyBytes += run.keyBytes;
+    if (length >= runsMax || (length >= 2 && keyBytes > memoryBytes)) {
+      groups.push([]);
+      keyBytes = run.keyBytes;
     }
-    this.#runs = merged;
-    this.#runKeyBytes = [Math.max(...this.#runKeyBytes)];
-    await before.close();
+    groups.at(-1)!.push(run);
   }
-
-  async #readRuns(): Promise<EntrySource[]> {
-    const readers = await this.#runs!.readers(this.#options.turns);
-    for (const reader of readers) await reader.begin();
-    return readers;
-  }
-
-  async #takeSorted(): Promise<SortEntry[]> {
-    this.#copyKept();
-    const held = this.#first?.toArray() ?? this.#all;
-    this.#all = [];
-    this.#first = this.#newFirst();
-    const runItems = Math.min(RUN_ITEMS, Math.ceil(PAUSE_KEY_BYTES / this.#keyBytes));
-    return sortInTurns(held, this.#compare, this.#options.turns, runItems);
-  }
+  return groups;
 }
 
-/** Bytes of keys, by `sizeOf`, that are sorted between two pauses: keys that begin alike are compared to their ends. */
-const PAUSE_KEY_BYTES: number = 512 << 10;
-
-/** Documents given at once, and bytes of them. */
-const BATCH_DOCUMENTS = 256;
-const BATCH_BYTES: number = 256 << 10;
-
-interface HeldEntry extends SortEntry {
-  document: StoredDocument;
-  readonly bytes: number;
-  /** True once a sort with a limit has given it up for an earlier one. */
-  isDropped: boolean;
+/** The documents of some entries. They share `bytes`. */
+function documentsIn(bytes: Uint8Array, bounds: readonly number[]): StoredDocument[] {
+  const { buffer, byteOffset } = bytes;
+  const reader = new ByteReader(bytes);
+  const documents: StoredDocument[] = [];
+  for (let at = 0; at < bounds.length; at += 3) {
+    reader.skip(bounds[at + 1]! - reader.position);
+    const id = reader.varString();
+    const metaBytes = reader.varint();
+    const meta = metaBytes === 0 ? undefined : decodeMeta(reader.bytes(metaBytes));
+    const { position } = reader;
+    const data = new Uint8Array(buffer, byteOffset + position, bounds[at + 2]! - position);
+    documents.push(withMeta({ id: id === "" ? undefined : id, data }, meta));
+  }
+  return documents;
 }
 
-/** Dropped entries are not counted as memory, so few of them may wait. */
-const UNCOPIED_MAX = 512;
+/** Scores and distances are plain numbers, also those that an exact decoding wraps. */
+function decodeMeta(bytes: Uint8Array): DocumentMeta {
+  const members = entriesOf(decodeExactAt(bytes, 0) as AnyDocument);
+  return Object.fromEntries(
+    members.map(([name, value]) => [name, value instanceof Double ? value.value : value]),
+  );
+}
 
-/** About what a value takes on the heap, numbers and short texts left out: they are in `ENTRY_BYTES`. */
+/** About what a value takes on the heap, without the slot that holds it. */
 export function sizeOf(value: DocumentValue | SortKey): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null) return 0;
@@ -431,17 +482,4 @@ function tooLarge(maxBytes: number, where: "memory" | "disk"): KvsError {
       "set a limit, use a narrower filter, or sort by _id, the order in which documents are stored",
     { maxBytes },
   );
-}
-
-/** Orders documents by their places; no two are equal. */
-function placeComparator(sort: SortSpec): Comparator<SortPlace> {
-  const direction = sort[0]?.direction ?? 1;
-  const hasMore = sort.length > 1;
-  return (left, right) => {
-    const order = compareSortValues(left.first, right.first);
-    if (order !== 0) return order * direction;
-    return (
-      (hasMore && compareSortKeys(left.key, right.key, sort)) || left.sequence - right.sequence
-    );
-  };
 }

@@ -16,6 +16,8 @@ export interface SortField {
   readonly score?: ScoreName;
   /** True for the `_id` that paging appends. It has no collation, whatever the query has. */
   readonly breaksTies?: boolean;
+  /** True if the value is `StoredDocument.position`, and not that of a path. */
+  readonly isPosition?: boolean;
 }
 
 /** Fields to sort by, the first one first. None: documents keep the order in which they come. */

@@ -12,14 +12,13 @@ interface Sorting {
   readonly sort?: object;
   readonly skip?: number;
   readonly limit?: number;
-  readonly runsMax?: number;
   readonly hasDisk?: boolean;
 }
 
 /** Sorts in a store's directory with memory for hardly anything. */
 async function sorted(
   documents: readonly DocumentObject[],
-  { sort = { a: 1 }, skip = 0, limit = Infinity, runsMax = 4, hasDisk = true }: Sorting,
+  { sort = { a: 1 }, skip = 0, limit = Infinity, hasDisk = true }: Sorting,
   disk: Partial<DiskContext> = {},
 ): Promise<{ ids: number[]; names: string[]; usedBytes: number; files: number }> {
   const world = new InstantWorld(new SimStorage({ random: createRandom(1) }), { disk });
@@ -36,7 +35,6 @@ async function sorted(
       sort: spec,
       skip,
       limit,
-      runsMax,
       space: { memory, temporaryFile: hasDisk ? temporaryFile : undefined },
       turns: new TurnBudget(environment.clock),
     });
@@ -45,15 +43,15 @@ async function sorted(
       for (const [id, document] of documents.entries()) {
         const stored = withMeta(
           { id: String(id), data: encodeDocument(document) },
-          id % 2 === 0 ? { textScore: id / 4 } : undefined,
+          id % 2 === 0 ? { textScore: scoreOf(id) } : undefined,
         );
-        await sorter.add(stored, sortKeyOf(document, spec));
+        await sorter.add(stored, sorter.readKey(stored) ? undefined : sortKeyOf(document, spec));
       }
       for await (const batch of sorter.sorted()) {
         for (const document of batch) {
           const { id, data } = document;
           expect(metaOf(document)?.textScore).toBe(
-            Number(id) % 2 === 0 ? Number(id) / 4 : undefined,
+            Number(id) % 2 === 0 ? scoreOf(Number(id)) : undefined,
           );
           expect(decodeDocument(data)).toEqual(documents[Number(id)]);
           ids.push(Number(id));
@@ -71,6 +69,19 @@ async function sorted(
   });
 }
 
+/** Gives fractions, small integers, and integers that are encoded as doubles. */
+function scoreOf(id: number): number {
+  return id % 3 === 0 ? id * 2 ** 50 : id / 4;
+}
+
+/** The positions of the documents after a stable sort by the comparator. */
+function orderOf(documents: readonly DocumentObject[], sort: object): number[] {
+  const spec = parseSort(sort);
+  return [...documents.keys()].toSorted((left, right) =>
+    compareDocuments(documents[left]!, documents[right]!, spec),
+  );
+}
+
 /** Documents of 8 KB and more with every kind of value to sort by, many of them equal. */
 function documentsOf(count: number): DocumentObject[] {
   const random = createRandom(7);
@@ -85,22 +96,59 @@ function documentsOf(count: number): DocumentObject[] {
 test("what has no room in memory is sorted on the disk, and comes out as from memory", async () => {
   const documents = documentsOf(450);
   for (const sort of [{ a: 1 }, { a: -1, b: 1 }]) {
-    const spec = parseSort(sort);
-    const order = documents.map((_, id) => id);
-    order.sort(
-      (left, right) => compareDocuments(documents[left]!, documents[right]!, spec) || left - right,
-    );
+    const order = orderOf(documents, sort);
     for (const [skip, limit] of [
       [0, Infinity],
       [200, 50],
       [0, 300],
       [449, 5],
+      [450, 5],
     ] as const) {
-      const { ids, files } = await sorted(documents, { sort, skip, limit, runsMax: 2 });
+      const { ids, files } = await sorted(documents, { sort, skip, limit });
       expect(ids).toEqual(order.slice(skip, skip + limit));
       expect(files).toBeGreaterThan(0);
     }
   }
+});
+
+test("a sort with a limit keeps the earliest of equal documents, in whatever order they come", async () => {
+  const documents = Array.from({ length: 1500 }, (_, at) => ({
+    a: Math.floor(at / 40),
+    b: (at * 7) % 11,
+    text: "x".repeat(at % 100 === 0 ? 70_000 : 100),
+  }));
+
+  for (const sort of [{ a: 1 }, { a: -1 }, { b: -1 }]) {
+    for (const limit of [1, 50, 700]) {
+      const { ids, files } = await sorted(documents, { sort, limit });
+      expect(ids).toEqual(orderOf(documents, sort).slice(0, limit));
+      expect(files).toBe(0);
+    }
+  }
+});
+
+test.each([
+  { name: "few runs", count: 450, keyBytes: 0, passes: 1 },
+  { name: "more runs than it can merge at once", count: 1200, keyBytes: 0, passes: 2 },
+  { name: "keys that are longer than its reads", count: 18, keyBytes: 100_000, passes: 2 },
+])("a sort with $name reads its data $passes times", async ({ count, keyBytes, passes }) => {
+  const documents = documentsOf(count).map((each) => ({ ...each, c: "c".repeat(keyBytes) }));
+  const sort = { c: 1, a: -1 };
+  const dataBytes = documents.reduce(
+    (sum, each) => sum + encodeDocument(each).length + keyBytes,
+    0,
+  );
+  let readBytes = 0;
+  const onCall: DiskContext["onCall"] = ({ operation, path, bytes }) => {
+    if (operation === "readAt" && path.includes("temporary")) readBytes += bytes!;
+    return undefined;
+  };
+
+  const { ids, files } = await sorted(documents, { sort }, { onCall });
+
+  expect(ids).toEqual(orderOf(documents, sort));
+  expect(files).toBe(passes);
+  expect(readBytes / dataBytes).toBeLessThan(1.1 * passes);
 });
 
 test("a sort that fits does without a file, and one without a disk is refused with advice", async () => {
@@ -206,8 +254,12 @@ test("a few large keys are sorted with pauses", async () => {
   const [data, padding] = [encodeDocument({}), "x".repeat(300_000)];
   for (const id of "31750642") await sorter.add({ id, data }, [[id, padding]]);
 
-  const { value } = await sorter.sorted().next();
+  const batches = sorter.sorted();
+  const first = (await batches.next()).value!;
+  const pausesToSort = pauses;
+  const documents = [...first];
+  for await (const batch of batches) documents.push(...batch);
 
-  expect(value?.map(({ id }) => id).join("")).toBe("01234567");
-  expect(pauses).toBeGreaterThan(4);
+  expect(documents.map(({ id }) => id).join("")).toBe("01234567");
+  expect(pausesToSort).toBeGreaterThan(4);
 });
