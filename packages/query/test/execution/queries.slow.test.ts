@@ -49,7 +49,14 @@ function source(count: number, chunk = 7): Source {
   const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
   const read = (): undefined => undefined;
   const shortcuts = shortcutsOf({ hooks: noTestHooks });
-  const rows = { shortcuts, scan, read, readFirst: read, close: read } as unknown as RowView;
+  const rows = {
+    shortcuts,
+    scan,
+    read,
+    readFirst: read,
+    readAhead: read,
+    close: read,
+  } as unknown as RowView;
   const open = async (): Promise<CollectionView> =>
     new CollectionView(FIRST_SPACE, rows, new Catalogs({ clock, sortSpace } as never));
   const byId = async (asked: unknown): Promise<StoredDocument | undefined> =>
