@@ -3,6 +3,7 @@ import {
   type DocumentObject,
   type DocumentValue,
   type MemberNames,
+  decodeExactAt,
   MemberWalk,
   appendMembers,
   compareValues,
@@ -24,8 +25,15 @@ import {
 } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { withMembers } from "../language/stored-members.ts";
-import { type DocumentSink } from "../language/stored/document-sink.ts";
+import { type Evaluation } from "../language/expression/evaluation.ts";
+import { type DocumentSink, type SlotSink } from "../language/stored/document-sink.ts";
+import { EncodedKeys } from "../language/stored/encoded-keys.ts";
+import { valueEnd } from "../language/stored/encoded-values.ts";
 import { PathReader } from "../language/stored/path-reader.ts";
+import { Slot } from "../language/stored/slots.ts";
+import { NO, YES } from "../language/stored/stored-comparison.ts";
+import { StoredPath } from "../language/stored/stored-path.ts";
+import { WorkLimit } from "../language/stored/work-limit.ts";
 import { describeIdOf } from "../rows/document-id.ts";
 import { type QueryExecution } from "./query-execution.ts";
 
@@ -59,6 +67,7 @@ export async function* distinctValues(
     paths: [path.names],
     prepare: (documents) => elementsAt(documents[0], path.names, 0).every(seen.has),
     commit: () => undefined,
+    inPlace: repeatsInPlace(path, seen),
   };
   execution.offerTo({ documents: repeats, onlyDrops: true });
   try {
@@ -92,6 +101,31 @@ export async function* distinctValues(
   }
 }
 
+/** Takes a document in which a filter on the path would meet no new value. A filter meets all that `elementsAt` does. */
+function repeatsInPlace(path: DocumentPath, seen: SeenValues): SlotSink {
+  const work = new WorkLimit(undefined);
+  let current: Evaluation;
+  const test = (bytes: Uint8Array, at: number): number => {
+    current.spend(1);
+    return seen.hasEncoded(bytes, at) ? NO : YES;
+  };
+  const { testDocument } = new StoredPath(
+    path.text,
+    { test, missing: NO, ofArrays: "elements" },
+    work,
+  );
+  const root = new Slot([]);
+  return {
+    slots: [root],
+    begin: () => void work.begin(),
+    prepare(run) {
+      current = run;
+      // The caller has paid for the walk over the document, so its length counts as 0.
+      return testDocument(root.bytes, root.at, root.at) === NO;
+    },
+  };
+}
+
 /** The set has this much memory within the megabyte that each sort reserves, and grows in steps of this size. */
 const SEEN_STEP_BYTES: number = 512 << 10;
 /** The set takes at most this part of the memory that a query may use. The sort needs the rest. */
@@ -102,6 +136,9 @@ const SEEN_VALUE_BYTES_MAX = 256;
 /** Remembers short values for as long as there is memory. */
 class SeenValues {
   readonly #keys = new Set<string | number>();
+  /** A cache of the set by encoded bytes, and which of its keys are known to be in the set. */
+  readonly #encoded = new EncodedKeys((bytes) => this.#tryTake(2 * bytes));
+  readonly #isKnown: boolean[] = [];
   readonly #space: SortSpace;
   #leftBytes = SEEN_STEP_BYTES;
   readonly #taken: Reservation;
@@ -114,6 +151,17 @@ class SeenValues {
   readonly has = (value: DocumentValue): boolean =>
     isShort(value) && this.#keys.has(keyOf(value, undefined));
 
+  /** As `has`, for an encoded value. */
+  hasEncoded(bytes: Uint8Array, at: number): boolean {
+    const encoded = this.#encoded;
+    encoded.begin();
+    encoded.appendEncoded(bytes, at);
+    const key = encoded.end();
+    if (key >= 0) return (this.#isKnown[key] ||= this.has(decodeExactAt(bytes, at)));
+    const isTooLong = valueEnd(bytes, at) - at > 4 * SEEN_VALUE_BYTES_MAX;
+    return !isTooLong && this.has(decodeExactAt(bytes, at));
+  }
+
   add(value: DocumentValue): void {
     if (!isShort(value) || (this.#leftBytes <= 0 && !this.#grow())) return;
     const key = keyOf(value, undefined);
@@ -125,6 +173,12 @@ class SeenValues {
   close(): void {
     this.#keys.clear();
     this.#taken.release();
+  }
+
+  #tryTake(bytes: number): boolean {
+    if (bytes > SEEN_STEP_BYTES / 2 || (this.#leftBytes < bytes && !this.#grow())) return false;
+    this.#leftBytes -= bytes;
+    return true;
   }
 
   #grow(): boolean {

@@ -1,9 +1,9 @@
 /**
  * A column holds the state of one accumulated field for many groups, which are numbered from 0.
- * Sums and extremes keep their numbers in typed arrays. Other accumulators have an object for each
+ * Sums and extremes keep their numbers and dates in typed arrays. Other accumulators have an object for each
  * group.
  */
-import { type DocumentValue } from "@kvs/codec";
+import { type DocumentValue, isDate, toDate } from "@kvs/codec/internal";
 import { type Collation, collate } from "../../language/collation/collation.ts";
 import { enlarged } from "../../language/enlarged.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
@@ -83,9 +83,10 @@ export class SumColumn implements Column {
 export class ExtremeColumn implements Column {
   readonly #direction: 1 | -1;
   readonly #collation: Collation | undefined;
-  /** Each group's extreme if that is a plain number, and else NaN. */
+  /** Each group's `Extreme`, and its number or time. */
+  #kinds = new Uint8Array(1);
   #numbers = new Float64Array(1);
-  /** The extremes of the other groups, each followed by its collation key. */
+  /** The extremes of other kinds, each followed by its collation key. */
   readonly #others: DocumentValue[] = [];
 
   /** @param direction 1 for the least value, and -1 for the greatest. */
@@ -95,38 +96,42 @@ export class ExtremeColumn implements Column {
   }
 
   start(group: number): number {
-    if (group === this.#numbers.length) this.#numbers = enlarged(this.#numbers, 2 * group);
-    this.#numbers[group] = Number.NaN;
+    if (group === this.#kinds.length) {
+      this.#kinds = enlarged(this.#kinds, 2 * group);
+      this.#numbers = enlarged(this.#numbers, 2 * group);
+    }
     this.#others.push(null, null);
     return NUMBERS_BYTES;
   }
 
   add(group: number, value: Value): number {
-    if (typeof value === "number") {
-      const lead = this.#direction * (this.#numbers[group]! - value);
-      if (lead > 0) this.#numbers[group] = value;
-      if (!Number.isNaN(lead)) return 0;
-    }
-    return isNullish(value) ? 0 : this.#addOther(group, value);
+    if (isNullish(value)) return 0;
+    const kind = kindOf(value);
+    if (kind === Extreme.OTHER || kind !== this.#kinds[group]) return this.#addOther(group, value);
+    const number = numberOf(value);
+    if (this.#direction * (this.#numbers[group]! - number) > 0) this.#numbers[group] = number;
+    return 0;
   }
 
   #addOther(group: number, value: DocumentValue): number {
     const others = this.#others;
-    const number = this.#numbers[group]!;
-    const heldKey = Number.isNaN(number) ? others[2 * group + 1]! : number;
+    const heldKey = others[2 * group + 1] ?? this.result(group);
     const key = collate(value, this.#collation);
     if (heldKey !== null && this.#direction * compareSortValues(key, heldKey) >= 0) return 0;
-    const isPlain = typeof value === "number" && !Number.isNaN(value);
+    const kind = kindOf(value);
+    const isOther = kind === Extreme.OTHER;
     const oldBytes = heapBytes(others[2 * group]);
-    this.#numbers[group] = isPlain ? value : Number.NaN;
-    others[2 * group] = isPlain ? null : value;
-    others[2 * group + 1] = isPlain ? null : key;
+    this.#kinds[group] = kind;
+    this.#numbers[group] = isOther ? 0 : numberOf(value);
+    others[2 * group] = isOther ? value : null;
+    others[2 * group + 1] = isOther ? key : null;
     return 2 * (heapBytes(others[2 * group]) - oldBytes);
   }
 
   result(group: number): DocumentValue {
-    const number = this.#numbers[group]!;
-    return Number.isNaN(number) ? this.#others[2 * group]! : number;
+    const kind = this.#kinds[group];
+    if (kind === Extreme.OTHER) return this.#others[2 * group]!;
+    return kind === Extreme.DATE ? toDate(this.#numbers[group]!) : this.#numbers[group]!;
   }
 
   save(group: number): readonly DocumentValue[] {
@@ -136,6 +141,18 @@ export class ExtremeColumn implements Column {
   load(group: number, [extreme]: readonly DocumentValue[]): number {
     return this.add(group, extreme);
   }
+}
+
+/** An empty group has the kind `OTHER`, and the extreme `null`. */
+const Extreme = { OTHER: 0, NUMBER: 1, DATE: 2 } as const;
+
+function kindOf(value: DocumentValue): number {
+  if (typeof value === "number") return Number.isNaN(value) ? Extreme.OTHER : Extreme.NUMBER;
+  return isDate(value) ? Extreme.DATE : Extreme.OTHER;
+}
+
+function numberOf(value: DocumentValue): number {
+  return isDate(value) ? value.getTime() : (value as number);
 }
 
 /** The state of one field in one group. Its methods are those of `Column`. */

@@ -73,8 +73,8 @@ function joiningSlots(
   let known: KnownLists | undefined;
   const listIn = (table: MatchTable, run: Evaluation): Uint8Array | undefined => {
     if (known?.table !== table)
-      known = { table, keys: new EncodedKeys([key], (bytes) => table.keeps(bytes)), lists: [] };
-    const number = known.keys.numberOf();
+      known = { table, keys: new EncodedKeys((bytes) => table.keeps(bytes)), lists: [] };
+    const number = known.keys.numberOf(key);
     if (number >= 0 && known.lists[number] !== undefined) return known.lists[number];
     run.fields = undefined; // the stages of the sub-pipeline read decoded documents
     const list = matches.encodedOf(valuesIn(key, run), run);

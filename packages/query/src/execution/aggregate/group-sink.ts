@@ -1,9 +1,9 @@
 /**
  * Adds documents to their groups while the query reads them, for as long as the groups have memory.
  *
- * On slots, the group is found by the encoded bytes of the fields that `_id` reads. The `_id` is
- * evaluated, and collated, only for bytes that are new. That is right because an expression in a
- * sink depends on nothing else: `$rand` fails there.
+ * A group is found by the bytes of its key: the members of an `_id` that is written as an object,
+ * or else the `_id` itself. A field in a slot is not decoded for that. The `_id` is built, and
+ * collated, only for bytes that are new.
  */
 import { type AnyDocument } from "@kvs/codec";
 import {
@@ -20,8 +20,8 @@ import { addInputs } from "./accumulator-columns.ts";
 import type { GroupTable, Grouping } from "./group.ts";
 
 /**
- * The cache stops growing beyond so many keys for each group, and so many more. Keys that hardly
- * ever recur, such as the times of a group by month, are not worth their memory.
+ * The cache stops growing beyond so many keys for each group, and so many more. A collation can
+ * put any number of spellings into one group.
  */
 const KEYS_PER_GROUP = 4;
 const SPARE_KEYS = 1024;
@@ -42,23 +42,42 @@ class GroupSink implements DocumentSink {
   readonly inPlace: SlotSink;
   readonly #table: GroupTable;
   readonly #id: Evaluator;
+  /** The parts of the key. A part that is only a field has that field's slot. */
+  readonly #parts: readonly { readonly evaluate: Evaluator; readonly slot: Slot | undefined }[];
   readonly #inputs: readonly Evaluator[];
   readonly #steps: number;
   readonly #isCollated: boolean;
-  /** The group of each encoded key, or `UNKNOWN`. */
+  readonly #keys: EncodedKeys;
+  /** The group of each of the keys, or `UNKNOWN`. */
   readonly #groupsOfKeys: number[] = [];
-  /** For each prepared document: its encoded key or `UNKNOWN`, its `_id` if needed, and its inputs. */
+  /** For each prepared document: its key or `UNKNOWN`, its `_id` if needed, and its inputs. */
   readonly #prepared: Value[] = [];
   #preparedLength = 0;
 
-  constructor(table: GroupTable, fields: Grouping, id: Evaluator, paths: Paths) {
+  constructor(table: GroupTable, { call, inputs }: Grouping, id: Evaluator, paths: Paths) {
+    const slots = paths.map((path) => new Slot(path));
+    const slotsByPath = new Map(paths.map((path, at) => [path, slots[at]!]));
     this.paths = paths;
     this.#table = table;
     this.#id = id;
-    this.#inputs = fields.inputs;
-    this.#steps = fields.call.steps;
-    this.#isCollated = fields.call.within.collation !== undefined;
-    this.inPlace = this.#onSlots(fields.inputPaths);
+    this.#parts = (call.compiler.membersOf(id) ?? [id]).map((evaluate) => {
+      const path = call.compiler.pathOf(evaluate);
+      return { evaluate, slot: path && slotsByPath.get(path) };
+    });
+    this.#inputs = inputs;
+    this.#steps = call.steps;
+    this.#isCollated = call.within.collation !== undefined;
+    this.#keys = new EncodedKeys((bytes) => this.#tryGrowKeys(bytes));
+    this.inPlace = {
+      slots,
+      begin: () => void (this.#preparedLength = 0),
+      prepare: (run) => {
+        if (table.isFull) return false;
+        run.fields = slots;
+        this.#prepareOne(run);
+        return true;
+      },
+    };
   }
 
   prepare(documents: readonly AnyDocument[], run: Evaluation): boolean {
@@ -66,7 +85,7 @@ class GroupSink implements DocumentSink {
     if (this.#table.isFull) return false;
     for (let at = 0; at < documents.length; at++) {
       run.root = documents[at]!;
-      this.#prepareOne(UNKNOWN, run);
+      this.#prepareOne(run);
     }
     return true;
   }
@@ -86,34 +105,12 @@ class GroupSink implements DocumentSink {
     }
   }
 
-  #onSlots({ from, to }: Grouping["inputPaths"]): SlotSink {
-    const table = this.#table;
-    const slots = this.paths.map((path) => new Slot(path));
-    const keys: EncodedKeys = new EncodedKeys(
-      slots.toSpliced(from, to - from),
-      // `#groupsOfKeys` grows along with the keys.
-      (bytes) =>
-        keys.count <= KEYS_PER_GROUP * table.groupCount + SPARE_KEYS && table.tryReserve(2 * bytes),
-    );
-    return {
-      slots,
-      begin: () => void (this.#preparedLength = 0),
-      prepare: (run) => {
-        if (table.isFull) return false;
-        const key = keys.numberOf();
-        if (key === this.#groupsOfKeys.length) this.#groupsOfKeys.push(UNKNOWN);
-        run.fields = slots;
-        this.#prepareOne(key, run);
-        return true;
-      },
-    };
-  }
-
-  #prepareOne(key: number, run: Evaluation): void {
+  #prepareOne(run: Evaluation): void {
     const inputs = this.#inputs;
     const prepared = this.#prepared;
     let length = this.#preparedLength;
     run.spend(this.#steps);
+    const key = this.#keyOf(run);
     prepared[length++] = key;
     prepared[length++] = this.#groupOfKey(key) === UNKNOWN ? this.#paid(this.#id(run), run) : null;
     for (let at = 0; at < inputs.length; at++)
@@ -121,8 +118,29 @@ class GroupSink implements DocumentSink {
     this.#preparedLength = length;
   }
 
+  #keyOf(run: Evaluation): number {
+    const keys = this.#keys;
+    const parts = this.#parts;
+    keys.begin();
+    for (let at = 0; at < parts.length; at++) {
+      const { evaluate, slot } = parts[at]!;
+      if (slot === undefined || run.fields === undefined) keys.appendDecoded(evaluate(run));
+      else if (slot.isInArray) return UNKNOWN;
+      else keys.appendEncoded(slot.bytes, slot.at);
+    }
+    const key = keys.end();
+    if (key === this.#groupsOfKeys.length) this.#groupsOfKeys.push(UNKNOWN);
+    return key;
+  }
+
   #groupOfKey(key: number): number {
     return key === UNKNOWN ? UNKNOWN : this.#groupsOfKeys[key]!;
+  }
+
+  /** It reserves as much again for `#groupsOfKeys`, which grows along with the keys. */
+  #tryGrowKeys(bytes: number): boolean {
+    const keysMax = KEYS_PER_GROUP * this.#table.groupCount + SPARE_KEYS;
+    return this.#keys.count <= keysMax && this.#table.tryReserve(2 * bytes);
   }
 
   /** Pays for what `commit` does with a value. A collation key takes about a step for each byte. */

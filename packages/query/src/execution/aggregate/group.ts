@@ -106,7 +106,10 @@ function idOf(call: StageCall, id: DocumentValue): Evaluator {
     );
   const evaluate = call.compile(id, "_id");
   if (!isListed || other !== undefined) return evaluate;
-  return (run) => documentOf([[only[0], memberOf(evaluate(run) as never, only[0]) ?? null]]);
+  const orNull: Evaluator = (run) =>
+    documentOf([[only[0], memberOf(evaluate(run) as never, only[0]) ?? null]]);
+  call.compiler.noteMembers(orNull, call.compiler.membersOf(evaluate)!);
+  return orNull;
 }
 
 function count(call: StageCall): Stage {
@@ -169,13 +172,10 @@ export class Grouping {
   readonly call: StageCall;
   readonly names: readonly string[];
   readonly accumulations: readonly WeighedAccumulation[];
-  /** The inputs read the stage's `paths` in [from, to). All others belong to the group's `_id`. */
-  readonly inputPaths: { readonly from: number; readonly to: number };
 
   constructor(call: StageCall, fields: readonly (readonly [string, DocumentValue])[]) {
     this.call = call;
     this.names = fields.map(([name]) => name);
-    const from = call.paths?.length ?? 0;
     this.accumulations = fields.map(([name, given]) => {
       const [only, other] = isDocument(given) ? entriesOf(given) : [];
       if (only === undefined || other !== undefined || !only[0].startsWith("$"))
@@ -195,7 +195,6 @@ export class Grouping {
         call,
       );
     });
-    this.inputPaths = { from, to: call.paths?.length ?? 0 };
   }
 
   inputsOf(evaluation: Evaluation): Value[] {

@@ -54,6 +54,7 @@ export class ExpressionCompiler implements Compiler {
   readonly #bindings: ReadonlyMap<string, number>[] = [];
   readonly #constants = new Map<Evaluator, { readonly value: Value }>();
   readonly #paths = new Map<Evaluator, readonly string[]>();
+  readonly #objects = new Map<Evaluator, readonly Evaluator[]>();
   readonly #withoutMembers = new Set<Evaluator>();
   #fields: Set<string> | "all" = new Set();
   #slots = 0;
@@ -118,6 +119,14 @@ export class ExpressionCompiler implements Compiler {
     return this.#paths.get(evaluator);
   }
 
+  membersOf(evaluator: Evaluator): readonly Evaluator[] | undefined {
+    return this.#objects.get(evaluator);
+  }
+
+  noteMembers(evaluator: Evaluator, members: readonly Evaluator[]): void {
+    this.#objects.set(evaluator, members);
+  }
+
   ignoreMembers(evaluator: Evaluator): void {
     this.#withoutMembers.add(evaluator);
   }
@@ -178,7 +187,7 @@ export class ExpressionCompiler implements Compiler {
       return [name, this.compile(member, `${at}.${name}`)] as const;
     });
     this.#steps += 2 * members.length;
-    return (run) => {
+    const evaluator: Evaluator = (run) => {
       const builder = new DocumentBuilder();
       for (let position = 0; position < members.length; position++) {
         const member = members[position]!;
@@ -187,6 +196,11 @@ export class ExpressionCompiler implements Compiler {
       }
       return builder.document;
     };
+    this.noteMembers(
+      evaluator,
+      members.map(([, member]) => member),
+    );
+    return evaluator;
   }
 
   /** `$a.b` is short for `$$CURRENT.a.b`. */

@@ -21,6 +21,10 @@ export interface Compiler {
   constantOf(evaluator: Evaluator): { readonly value: Value } | undefined;
   /** The names of a part that is only the path of a field. */
   pathOf(evaluator: Evaluator): readonly string[] | undefined;
+  /** The members of a part that is written as an object. */
+  membersOf(evaluator: Evaluator): readonly Evaluator[] | undefined;
+  /** Notes that a part's value depends on nothing but these members. */
+  noteMembers(evaluator: Evaluator, members: readonly Evaluator[]): void;
   /** Notes that only the type of a part's value is used, and the length of an array. */
   ignoreMembers(evaluator: Evaluator): void;
   /** The order of values under the collation; a missing value comes before `null`. */

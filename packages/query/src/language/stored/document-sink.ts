@@ -4,9 +4,8 @@ import { type Evaluation, type ExpressionScope } from "../expression/evaluation.
 import { type ExternalSorter, sizeOf } from "../sort/external-sorter.ts";
 import { sortKeyOf } from "../sort/sort-key.ts";
 import { type SortSpec } from "../sort/sort-spec.ts";
-import { MISSING } from "./encoded-values.ts";
-import { PathReader, type Paths, WALKED_BYTES_MAX } from "./path-reader.ts";
-import { Slot, SlotFinder } from "./slots.ts";
+import { PathReader, type Paths } from "./path-reader.ts";
+import { DocumentSlots, type Slot } from "./slots.ts";
 import { TrialEvaluation, WorkLimit } from "./work-limit.ts";
 
 /**
@@ -42,12 +41,15 @@ export interface SlotSink {
   prepare(run: Evaluation): boolean;
 }
 
-/** Returns a function that offers the stored document in [from, to) to a sink, and returns whether it was taken. */
+/** Offers the stored document in [from, to), and returns whether it was taken. */
+type Feed = (bytes: Uint8Array, from: number, to: number) => boolean;
+
+/** Returns a function that offers stored documents to a sink. */
 export function feeding(
   sink: DocumentSink,
   scope: ExpressionScope,
   budget: TurnBudget | undefined,
-): (bytes: Uint8Array, from: number, to: number) => boolean {
+): Feed {
   const work = new WorkLimit(budget);
   const run = new TrialEvaluation(scope, work);
   const prepare =
@@ -67,9 +69,7 @@ export function feeding(
   };
 }
 
-type Prepare = (bytes: Uint8Array, from: number, to: number) => boolean;
-
-function preparingDecoded(sink: DocumentSink, run: Evaluation, work: WorkLimit): Prepare {
+function preparingDecoded(sink: DocumentSink, run: Evaluation, work: WorkLimit): Feed {
   const reader = new PathReader(sink.paths);
   const only: AnyDocument[] = [{}];
   return (bytes, from, to) => {
@@ -80,13 +80,10 @@ function preparingDecoded(sink: DocumentSink, run: Evaluation, work: WorkLimit):
   };
 }
 
-function preparingInPlace(sink: SlotSink, run: Evaluation): Prepare {
-  const id = sink.slots.some(({ path }) => path[0] === "_id") ? new Slot(["_id"]) : undefined;
-  const finder = new SlotFinder(id === undefined ? sink.slots : [...sink.slots, id]);
+function preparingInPlace(sink: SlotSink, run: Evaluation): Feed {
+  const document = new DocumentSlots(sink.slots);
   return (bytes, from, to) => {
-    if (to - from > WALKED_BYTES_MAX) return false;
-    finder.fill(bytes, from);
-    if (id?.at === MISSING) return false; // a string `_id` is only in the row's key
+    if (!document.fill(bytes, from, to)) return false;
     sink.begin();
     return sink.prepare(run);
   };

@@ -22,7 +22,7 @@ import {
   numberAt,
   valueEnd,
 } from "./encoded-values.ts";
-import { Branch, NO_MEMBER } from "./path-reader.ts";
+import { Branch, NO_MEMBER, WALKED_BYTES_MAX } from "./path-reader.ts";
 import { STEP_WORK } from "./work-limit.ts";
 
 const NO_BYTES = new Uint8Array(0);
@@ -131,6 +131,24 @@ export class SlotFinder {
       if (slot.bytes !== bytes) slot.bytes = bytes;
     }
     if (at !== MISSING) visit(bytes, at, this.#root, this.#depth);
+  }
+}
+
+/** Fills some slots from a stored document, without its row's key. */
+export class DocumentSlots {
+  readonly #finder: SlotFinder;
+  readonly #id: Slot | undefined;
+
+  constructor(slots: readonly Slot[]) {
+    this.#id = slots.some(({ path }) => path[0] === "_id") ? new Slot(["_id"]) : undefined;
+    this.#finder = new SlotFinder(this.#id === undefined ? slots : [...slots, this.#id]);
+  }
+
+  /** Returns false if the document is too long, or if a slot needs a string `_id`, which is only in the key. */
+  fill(bytes: Uint8Array, from: number, to: number): boolean {
+    if (to - from > WALKED_BYTES_MAX) return false;
+    this.#finder.fill(bytes, from);
+    return this.#id?.at !== MISSING;
   }
 }
 

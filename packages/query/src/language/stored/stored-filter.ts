@@ -2,8 +2,8 @@
  * Tests a stored document against a filter where the document lies, also in its page.
  *
  * Paths are followed on the encoded bytes, through arrays too. A value that a path reaches is
- * compared in place if its type allows that. Otherwise only that value is decoded. `$expr` gets the
- * values at its own paths.
+ * compared in place if its type allows that. Otherwise only that value is decoded. `$expr` reads
+ * the values at its own paths from slots.
  *
  * 1. `YES` and `NO` are what `compileFilter` answers for the decoded document.
  * 2. It never throws and never pauses. The answer is `MAYBE` for a document beyond the `WorkLimit`,
@@ -28,7 +28,7 @@ import { type ExpressionNode, type FilterNode, type ValueTest } from "../filter/
 import { regexPrefix } from "../filter/regex-prefix.ts";
 import { costOf } from "../filter/sliced-filter.ts";
 import { contentAt, countAt, isArrayToken, isObjectToken, valueEnd } from "./encoded-values.ts";
-import { PathReader } from "./path-reader.ts";
+import { DocumentSlots, Slot } from "./slots.ts";
 import { type ByteTest, MAYBE, NO, YES, beginsWith, compareEncoded } from "./stored-comparison.ts";
 import { StoredPath, type ValueCondition } from "./stored-path.ts";
 import { TrialEvaluation, WorkLimit } from "./work-limit.ts";
@@ -118,14 +118,14 @@ class Compiler {
     const work = this.#work;
     const compiler = new ExpressionCompiler({ collation, variables });
     const evaluate = compiler.compile(expression, "filter.$expr");
-    const reader = new PathReader(compiler.paths!);
+    const slots = compiler.paths!.map((path) => new Slot(path));
+    const document = new DocumentSlots(slots);
     const run = new TrialEvaluation(scope, work);
+    run.fields = slots;
     return (bytes, from, to) => {
       if (run.hasFailed || !work.spendOnWalk(to - from)) return MAYBE;
-      const root = reader.readInPlace(bytes, from, to);
-      if (!work.spend(reader.decodedBytes) || root === undefined) return MAYBE;
+      if (!document.fill(bytes, from, to)) return MAYBE;
       try {
-        run.root = root;
         run.spend(compiler.steps);
         return isTruthy(run.weigh(evaluate(run))) ? YES : NO;
       } catch (error) {

@@ -10,6 +10,7 @@ import { PipelineRun } from "../../../src/execution/aggregate/pipeline-run.ts";
 import { openDatabase } from "../../../src/index.ts";
 import { ExternalSorter } from "../../../src/language/sort/external-sorter.ts";
 import { PathReader } from "../../../src/language/stored/path-reader.ts";
+import { DocumentSlots } from "../../../src/language/stored/slots.ts";
 import { newStorage } from "../../fixture.ts";
 
 type Things = ExecutorCollection<object, unknown>;
@@ -18,7 +19,7 @@ const EXACT = { exact: true };
 /** Some are equal although their bytes differ. */
 const SCALARS: readonly unknown[] = [
   [undefined, null, 0, -0, 1, 1n, 2, new Double(1), Decimal128.fromString("1.0"), 0.5, Number.NaN],
-  ["", "\0", "a", "A", "ab", true, new Date(5), new ObjectId(new Uint8Array(12))],
+  ["", "\0", "a", "A", "ab", "\u0161", 5, true, new Date(5), new ObjectId(new Uint8Array(12))],
 ].flat();
 const PATHS = ["a", "b", "a.x", "a.y", "b.x", "a.x.y", "a.0", "a.0.x", "_id", "constructor", "7"];
 
@@ -66,6 +67,8 @@ function drawPipeline(random: Random): object[] {
     pick<unknown>(random, [
       field(),
       { p: field(), q: field() },
+      { p: { $ifNull: [field(), field()] }, q: { $ifNull: [field(), "$$REMOVE"] } },
+      { p: field() },
       { $type: field() },
       [field()],
       sizeIfArray(field()),
@@ -204,6 +207,26 @@ test.each([undefined, { locale: "en", strength: 2 }])(
     }),
 );
 
+test("a $group by computed values builds each _id once, also on decoded documents", () =>
+  withThings(ORDERS, false, async (things) => {
+    const _id = { odd: { $mod: ["$total", 2] }, text: { $toString: { $mod: ["$_id", 3] } } };
+    using groupOf = vi.spyOn(GroupTable.prototype, "groupOf");
+
+    const onSlots = await things.aggregate([{ $group: { _id } }]).toArray();
+    const decoded = await things.aggregate([{ $set: { total: 1 } }, { $group: { _id } }]).toArray();
+
+    expect([onSlots.length, decoded.length]).toEqual([6, 3]);
+    expect(groupOf).toHaveBeenCalledTimes(6 + 3);
+  }));
+
+test("distinct decodes few of the documents whose values it has seen", () =>
+  withThings(ORDERS, false, async (things) => {
+    using read = vi.spyOn(PathReader.prototype, "read");
+
+    expect(await things.distinct("items.sku")).toEqual(["sku 0", "sku 1", "sku 2"]);
+    expect(read.mock.calls.length).toBeLessThan(ORDERS.length / 5);
+  }));
+
 test("$group finds the groups of many keys, long keys, and keys that differ only in where a field is missing", () => {
   const keys = Array.from({ length: 1500 }, (_, n) => "k".repeat(n % 300) + n);
   const documents = [...keys, ...keys].flatMap((key) => [{ a: key }, { b: key }]);
@@ -219,7 +242,7 @@ test("$group finds the groups of many keys, long keys, and keys that differ only
 
 test.each(seeds(1))("$min and $max give the first value of $minN and $maxN, seed %i", (seed) => {
   const random = createRandom(seed);
-  const values = [...SCALARS, Infinity, -Infinity, -3, 7.5, 2n ** 60n];
+  const values = [...SCALARS, Infinity, -Infinity, -3, 7.5, 2n ** 60n, new Date(-4), new Date(9)];
   const documents = Array.from({ length: 900 }, (_, n) => ({
     _id: n,
     group: n % 300,
@@ -280,10 +303,10 @@ test("a long document gives the same answers wherever its pages end, and only th
   }));
   return withThings(documents, false, async (things) => {
     const sums = [{ $unwind: "$list" }, { $group: { _id: null, sum: { $sum: "$list.n" } } }];
-    using read = vi.spyOn(PathReader.prototype, "read");
+    using fill = vi.spyOn(DocumentSlots.prototype, "fill");
 
     expect(await things.count({ $expr: { $eq: ["$first", "$last"] } })).toBe(60);
-    expect(read.mock.calls.filter(([, from, to]) => to - from < 20)).toHaveLength(120);
+    expect(fill.mock.calls.filter(([, from, to]) => to - from < 20)).toHaveLength(120);
     expect(await things.count({ before: { $gte: "x".repeat(4000) } })).toBe(60);
     expect(await things.count({ "list.n": "y".repeat(20) })).toBe(120);
     expect(await things.count({ missing: null })).toBe(120);

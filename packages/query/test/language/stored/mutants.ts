@@ -7,8 +7,8 @@ export const mutants = [
     id: "stored.key-omits-missing-field",
     breaks: "documents that have one value in different fields fall into one group",
     file: `${SOURCES}/language/stored/encoded-keys.ts`,
-    find: "target[end++] = MISSING_TOKEN;",
-    replace: "target[end] = MISSING_TOKEN;",
+    find: "if (at === MISSING) this.#appendKind(Kind.MISSING);",
+    replace: "if (at === MISSING) return;",
     tests: { [SINKS]: "where a field is missing" },
   },
   {
