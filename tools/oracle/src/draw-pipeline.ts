@@ -19,6 +19,7 @@ type Stages = DocumentValue[];
 
 const DAY_MS = 86_400_000;
 const GRANULARITIES = "R5 R10 R20 R40 R80 1-2-5 E6 E12 E24 E48 E96 E192 POWERSOF2".split(" ");
+const SAME_GROUP = { $eq: ["$$g", "$g"] };
 const PLAIN = "$sum $avg $min $max $first $last $push $stdDevPop $stdDevSamp".split(" ");
 
 /** Beside the usual fields, each document has a small group `g`, a number `n`, a date `t` and the number `k` of its own. */
@@ -129,6 +130,8 @@ class PipelineDrawer {
       () => (this.#isStored ? this.#windows() : []),
       () => (this.#isStored ? this.#series() : []),
       () => this.#lookup(),
+      () => (this.#isStored ? this.#changed(this.#report()) : []),
+      () => (this.#isStored ? this.#changed(this.#report()) : []),
       () => this.#graphLookup(),
       () => (depth > 0 ? this.#changed(this.#nested()) : []),
     ];
@@ -417,6 +420,45 @@ class PipelineDrawer {
     const stages: Stages = [{ $lookup: documentOf(entriesOf({ from: SELF, ...form, as })) }];
     if (form === fields && this.#hasIndexes) stages.push(sortedList(as, { k: 1 }));
     return random.chance(0.3) ? this.#changed([...stages, ...this.#unwind(`$${as}`)]) : stages;
+  }
+
+  /** A join by equality, and stages that read only parts of its matches, in any order. */
+  #report(): Stages {
+    const random = this.#random;
+    const path = (): string =>
+      random.chance(0.4) ? pick(random, ["_id", "g", "k", "n"]) : this.#data.path();
+    const rest = pick<Stages>(random, [
+      [],
+      [],
+      [{ $match: this.#queries.filter(0) }],
+      [{ $sort: { k: -1 } }, { $limit: 1 + random.below(2) }],
+      [{ $project: { g: 1, k: { $add: ["$k", 1] } } }],
+      [{ $group: { _id: "$g", k: { $sum: "$k" } } }],
+      [{ $count: "k" }],
+    ]);
+    const $and = [{ $eq: [`$${path()}`, "$$x"] }, ...(random.chance(0.3) ? [SAME_GROUP] : [])];
+    const form = random.chance(0.6)
+      ? { localField: path(), foreignField: path(), pipeline: rest }
+      : { let: { x: `$${path()}`, g: "$g" }, pipeline: [{ $match: { $expr: { $and } } }, ...rest] };
+    const sums = { own: { $sum: "$k" }, joined: { $sum: "$j.k" } };
+    const after = pick<Stages>(random, [
+      [{ $match: { j: { $size: 0 } } }],
+      [{ $match: { "j.0": { $exists: true } } }, { $unset: "j" }],
+      [{ $project: { count: { $size: "$j" }, ...sums } }],
+      [{ $unwind: "$j" }, { $group: { _id: "$j.g", ...sums } }, { $sort: { _id: 1 } }],
+      [
+        { $unwind: "$j" },
+        { $match: { "j.k": random.below(10) } },
+        { $group: { _id: "$g", ...sums } },
+        { $sort: { _id: 1 } },
+      ],
+    ]);
+    const before = random.chance(0.2) ? this.#unwind() : [];
+    return [
+      ...before,
+      { $lookup: documentOf(entriesOf({ from: SELF, ...form, as: "j" })) },
+      ...after,
+    ];
   }
 
   #graphLookup(): Stages {

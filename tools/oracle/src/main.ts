@@ -39,6 +39,7 @@ interface Arguments {
   readonly cases: number;
   readonly json?: string;
   readonly record?: true;
+  readonly shortcuts: boolean;
   readonly examined?: number;
   readonly workload?: readonly string[];
 }
@@ -47,6 +48,7 @@ const given = new Command("pnpm oracle")
   .description("Compares the answers of KVS to generated calls with those of MongoDB.")
   .option("--seed <number>", "decides all calls; default: a random one", wholeNumber)
   .option("--comparisons <number>", "how many at least", wholeNumber, 20_000)
+  .option("--no-shortcuts", "turn off the fast paths of KVS")
   .option("--scenario <number>", "only this scenario of the seed", wholeNumber)
   .addOption(new Option("--kind <kinds...>", "only scenarios of these kinds").choices(KIND_NAMES))
   .option(
@@ -147,7 +149,9 @@ async function compareWith({ url, version }: Mongod): Promise<Report> {
     cases: [],
   };
   const recordings: Recording[] = [];
-  await using ours = await open(":memory:");
+  await using ours = await open(":memory:", {
+    shortcutsOff: given.shortcuts ? [] : ["all"],
+  });
   // MongoDB may cut a character in two, also in the message of an error.
   await using client = await MongoClient.connect(url, {
     maxPoolSize: 4,

@@ -9,6 +9,7 @@ import { type Kind, drawOfKind } from "../draw-scenario.ts";
 import {
   type Call,
   type Method,
+  SELF,
   isRead,
   isSingleWrite,
   needsIndex,
@@ -178,5 +179,22 @@ function drawProbe(random: Random): RuledCall {
       operand: [{ $group: { _id: { team: "$team" }, n: { $sum: 1 } } }, { $sort: { _id: 1 } }],
     },
     { method: "aggregate", operand: [{ $sample: { size: 50 } }, { $count: "n" }] },
+    { method: "aggregate", operand: drawJoin(random, filter) },
+    { method: "aggregate", operand: drawJoin(random, {}) },
   ]);
+}
+
+/** A join whose keys are those of hidden documents too. */
+function drawJoin(random: Random, filter: DocumentValue): DocumentValue[] {
+  const keys = ["red", "blue", HIDDEN, `${HIDDEN}${random.below(10)}`];
+  const foreignField = pick(random, ["team", "_id", "secret"]);
+  const pipeline = [{ $match: filter }];
+  return [
+    { $set: { keys } },
+    ...(random.chance(0.5) ? [{ $unwind: "$keys" }] : []),
+    { $lookup: { from: SELF, localField: "keys", foreignField, pipeline, as: "j" } },
+    { $unwind: "$j" },
+    { $group: { _id: "$j._id", n: { $sum: 1 } } },
+    { $sort: { _id: 1 } },
+  ];
 }
