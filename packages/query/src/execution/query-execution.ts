@@ -141,6 +141,11 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#search?.isScan === true;
   }
 
+  /** What the list of slow queries shows of the query, once it has begun. */
+  get slowRun(): DocumentSearch["slowRun"] | undefined {
+    return this.#search?.slowRun;
+  }
+
   /** As `DocumentSearch.plans`, once the query has begun. */
   get plans(): DocumentSearch["plans"] {
     return this.#search?.plans;

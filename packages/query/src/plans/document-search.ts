@@ -326,8 +326,11 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
   logIfSlow(): void {
     const { source, meter } = this.#deps;
     source.observer?.end(this);
-    if (!isSlow(source, meter)) return;
-    logSlowQuery(source, meter, slowRunOf(this.#query, this.describePlan(), this.#wantedIndexes()));
+    if (isSlow(source, meter)) logSlowQuery(source, meter, this.slowRun);
+  }
+
+  get slowRun(): SlowRun {
+    return slowRunOf(this.#query, this.describePlan(), this.#wantedIndexes());
   }
 
   /** A hint or an operator such as `$text` leaves the planner no choice, so another index would not be used. */
@@ -370,7 +373,7 @@ export function isSlow({ slowQueries }: DocumentSource, meter: QueryMeter): bool
   return slowQueries?.thresholdMs !== undefined && meter.timeMs >= slowQueries.thresholdMs;
 }
 
-interface SlowRun {
+export interface SlowRun {
   readonly plan: PlanDescription;
   readonly shape: string;
   readonly text: string;

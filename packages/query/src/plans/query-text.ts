@@ -16,7 +16,7 @@ const CHARACTERS_MAX = 500;
 const ITEMS_MAX = 170;
 
 /** A member of an object, whose value is a finished text or the operators that apply to a field. */
-type Member = readonly [name: string, value: string | readonly Member[]];
+export type Member = readonly [name: string, value: string | readonly Member[]];
 
 const NEGATIONS: ReadonlyMap<string, Member> = new Map([
   ["$eq", ["$ne", "?"]],
@@ -29,13 +29,15 @@ export function textOfQuery({ filter, sort, indexSearch, skip, limit }: QueryPla
     path.text,
     score === undefined ? `${direction}` : "{$meta: ?}",
   ]);
-  const parts: Member[] = [
-    ["filter", printFilter([...searchOf(indexSearch), ...membersOf(filter)])],
-  ];
+  const parts: Member[] = [["filter", printConditions({ filter, indexSearch })]];
   if (order.length > 0) parts.push(["sort", order]);
   if (skip > 0) parts.push(["skip", "?"]);
   if (limit < Infinity) parts.push(["limit", "?"]);
   return cut(print(parts));
+}
+
+export function printConditions(conditions: Pick<QueryPlan, "filter" | "indexSearch">): string {
+  return printFilter([...searchOf(conditions.indexSearch), ...membersOf(conditions.filter)]);
 }
 
 /** For a stage such as `$search`, of which only the names of the operators are shown. */
@@ -101,7 +103,7 @@ function operatorOf(test: ValueTest): Member {
 }
 
 /** Shows operators, their named arguments and the paths of fields. Any other object may be a user's value. */
-function printExpression(value: DocumentValue, isOperand = false): string {
+export function printExpression(value: DocumentValue, isOperand = false): string {
   if (typeof value === "string")
     return /^\$\$?[\p{L}_][\p{L}\d_.]{0,99}$/u.test(value) ? `"${value}"` : "?";
   if (Array.isArray(value)) {
@@ -127,7 +129,7 @@ function printFilter(members: readonly Member[]): string {
   return `{$and: [${members.map((member) => print([member])).join(", ")}]}`;
 }
 
-function print(members: readonly Member[]): string {
+export function print(members: readonly Member[]): string {
   const parts = members.slice(0, ITEMS_MAX).map(([path, value]) => {
     const short = path.slice(0, CHARACTERS_MAX);
     const name = /^[A-Za-z_$][\w$]*$/.test(short) ? short : JSON.stringify(short);
@@ -141,7 +143,7 @@ function hasDistinctNames(members: readonly Member[]): boolean {
   return new Set(members.map(([name]) => name)).size === members.length;
 }
 
-function cut(text: string): string {
+export function cut(text: string): string {
   return (
     text.length > CHARACTERS_MAX ? `${text.slice(0, CHARACTERS_MAX - 1)}…` : text
   ).toWellFormed();

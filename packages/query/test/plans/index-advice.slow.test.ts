@@ -152,3 +152,26 @@ test("the example of a query finds the same documents, and a long one is not kep
     }
     expect(exampleOf(planOf({ filter: { name: "x".repeat(5000) } }))).toBeUndefined();
   }));
+
+test("a slow pipeline is listed once and without values, with the advice for its query", () =>
+  withThings(async (things, database) => {
+    const pipeline = [{ $match: { $expr: { $eq: ["$n", "$$own"] }, name: { $ne: "$secret" } } }];
+    const $lookup = { from: "things", let: { own: "$half" }, pipeline, as: "of" };
+    const $group = { _id: "$of.name", n: { $sum: 77 } };
+
+    await things.aggregate([{ $match: { group: 1 } }, { $lookup }, { $group }]).toArray();
+
+    const { queries } = await hostedExecutor(database).execute({ type: "slowQueries" }, {});
+    expect(queries.filter(({ text }) => text.includes("group: ?"))).toMatchObject([
+      {
+        text:
+          '[{$match: {group: ?}}, {$lookup: {from: "things", let: {own: "$half"}, pipeline: ' +
+          '[{$match: {$expr: {$eq: ["$n", "$$own"]}, name: {$ne: ?}}}], as: "of"}}, ' +
+          '{$group: {_id: "$of.name", n: {$sum: ?}}}]',
+        count: 1,
+        documentsExamined: 1200,
+        documentsReturned: 1,
+        suggestedIndex: { group: 1 },
+      },
+    ]);
+  }));

@@ -28,6 +28,7 @@ import { queryError } from "../../language/query-error.ts";
 import { type StoredDocument, bytesOfAll } from "../../language/sort/sorted-runs.ts";
 import { PipelineRun } from "./pipeline-run.ts";
 import { type Pipeline, compilePipeline } from "./pipeline.ts";
+import { listIfSlow } from "./slow-pipelines.ts";
 import { NO_INPUT, StageCall, type PipelineContext, givenStages } from "./stage.ts";
 import { type Writer, compileWriter } from "./write-stages.ts";
 
@@ -149,6 +150,7 @@ export async function begin(
   run.isExplained = aggregation.explain === true;
   const within = contextOf(aggregation, run, collection === "" ? undefined : run.firstCollation);
   const stages = givenStages(aggregation.pipeline as never, "pipeline");
+  const given = [...stages];
   const last = stages.at(-1);
   const writes = last?.name === "$out" || last?.name === "$merge";
   const writer = writes ? compileWriter(new StageCall(stages.pop()!, within)) : undefined;
@@ -159,7 +161,9 @@ export async function begin(
       { mongoCode: 73 },
     );
   const source = { collection, comment, ...(hint !== undefined && { hint }) };
-  return { aggregation, writer, pipeline: await compilePipeline(stages, within, source) };
+  const pipeline = await compilePipeline(stages, within, source);
+  listIfSlow(given, pipeline, within, source);
+  return { aggregation, writer, pipeline };
 }
 
 /** Opens the snapshot that a request reads, decodes the request's options, and sets its time limit. */

@@ -18,9 +18,10 @@ import { elementsAt } from "../distinct.ts";
 import type { Offer } from "../query-execution.ts";
 import { EncodedPath } from "./encoded-parts.ts";
 import { JoinMatches } from "./join-matches.ts";
-import { type Lookup, shapeOf } from "./join-shape.ts";
+import { type ForeignSide, type Lookup, shapeOf } from "./join-shape.ts";
 import { type MatchTable } from "./match-table.ts";
 import { type DecodedStage, passingOn } from "./passing-on.ts";
+import { isSelective, narrowOuterQuery } from "./selective-join.ts";
 import { Output, type Stage, type Stream } from "./stage.ts";
 import { countMembers, withValueAt } from "./unwind.ts";
 
@@ -43,13 +44,27 @@ export function equalityJoin(lookup: Lookup, plain: Stage): Stage {
     }
     return output;
   };
-  const stage: Stage = (input) => joined(input, { lookup, matches, plain });
+  const selective = shape.foreign && isSelective(lookup, shape.foreign) ? shape.foreign : undefined;
+  const stage: Stage = (input) => joined(input, { lookup, matches, plain, selective });
   const passing = passingOn(call, stage, {
     paths: shape.local.paths,
     apply,
     inPlace: (next) => joiningSlots(next, lookup, matches),
   });
-  return (input) => passing(keepingOffer(input));
+  return (input) => {
+    const output = passing(keepingOffer(input));
+    if (selective !== undefined) output.offerTo!(droppingUnmatched(as)); // a later offer replaces it
+    return output;
+  };
+}
+
+/** Takes the documents without a match, which the `$unwind` after the join would drop. */
+function droppingUnmatched(as: readonly string[]): Offer {
+  const isUnmatched = (document: AnyDocument): boolean => elementsAt(document, as, 0).length === 0;
+  return {
+    documents: { paths: [], prepare: (all) => all.every(isUnmatched), commit: () => undefined },
+    onlyDrops: true,
+  };
 }
 
 /** The encoded matches that a table has given, by the encoded bytes of their key. */
@@ -133,21 +148,26 @@ interface Parts {
   readonly lookup: Lookup;
   readonly matches: JoinMatches;
   readonly plain: Stage;
+  /** The joined side, if the join `isSelective`. */
+  readonly selective: ForeignSide | undefined;
 }
 
 /** Joins the documents that were not taken in their pages. */
-async function* joined(input: OfferedStream, { lookup, matches, plain }: Parts): Stream {
+async function* joined(input: OfferedStream, parts: Parts): Stream {
+  const { lookup, matches, plain, selective } = parts;
+  if (selective !== undefined) await narrowOuterQuery(lookup, selective);
   const { run, at, within } = lookup.call;
   const field = new EncodedPath(lookup.as);
   const output = new Output();
-  const { documents: sink, onlyDrops = false } = input.offer ?? {};
+  const { offer } = input;
   let feed: ReturnType<typeof feeding> | undefined;
   const joinAtOnce = (document: StoredDocument): Soon<StoredDocument> | "taken" | undefined => {
     if (matches.table === undefined) return undefined;
     const bytes = wholeBytes(document);
     // A sink takes documents in order, so it gets none while earlier ones wait in `output`.
-    if (sink !== undefined && (onlyDrops || output.isEmpty) && metaOf(document) === undefined) {
-      feed ??= feeding(sink, within.scope, run.budget);
+    const isDue = offer?.onlyDrops === true || output.isEmpty;
+    if (offer?.documents !== undefined && isDue && metaOf(document) === undefined) {
+      feed ??= feeding(offer.documents, within.scope, run.budget);
       if (feed(bytes, 0, bytes.length)) return "taken";
     }
     const list = matches.encodedFor(document);

@@ -84,7 +84,7 @@ export class JoinRows extends ManyFields {
     const own = [...side.paths, ...sort.map(({ path }) => path.names)];
     const hasLimit = limit < Infinity || calls.some(({ name }) => name === "$limit");
     this.query = leading!;
-    this.isScanning = leading!.isScan;
+    this.isScanning = leading!.latest?.isScan === true;
     const readsFew = hasLimit || calls[0]?.report.method === "count";
     this.probesTogether = !readsFew || side.path === "_id";
     this.makesCopies = read === undefined || stages.length > 0;

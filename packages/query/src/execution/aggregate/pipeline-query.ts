@@ -137,7 +137,7 @@ export function joinFilter({ path, values }: JoinKey): AnyDocument {
   const isSpecial = (value: DocumentValue): boolean =>
     values.length === 1 || bsonTypeOf(value) === "regex" || bsonTypeOf(value) === "object";
   const tests: DocumentValue[] = values.filter(isSpecial).map(($eq) => ({ $eq }));
-  if (tests.length < values.length)
+  if (tests.length < values.length || values.length === 0)
     tests.push({ $in: values.filter((value) => !isSpecial(value)) });
   const filters = tests.map((test) => new Map([[path, test]]));
   return filters.length === 1 ? filters[0]! : { $or: filters };
@@ -159,11 +159,13 @@ export class PipelineQuery {
   filters: readonly AnyDocument[] = [];
   /** How many documents all runs have examined. */
   examinedCount = 0;
-  readonly source: DocumentSource;
+  source: DocumentSource;
   readonly plan: QueryPlan;
   /** The `foreignField` of the join: the path at which a document must have one of the join's current values. */
   readonly joinPath: string | undefined;
   readonly #within: PipelineContext;
+  /** Set by `narrowTo`. */
+  #onlyKey: JoinKey | undefined;
   #explains = false;
   #latest: QueryExecution | undefined;
   #table: JoinTable | "no room" | undefined;
@@ -184,9 +186,19 @@ export class PipelineQuery {
     this.joinPath = joinPath;
   }
 
-  /** Whether the latest run that was a query has scanned the collection. */
-  get isScan(): boolean {
-    return this.#latest?.isScan === true;
+  /** The latest run that was a query. */
+  get latest(): QueryExecution | undefined {
+    return this.#latest;
+  }
+
+  /** Keeps its runs out of the list of slow queries. */
+  leaveUnlisted(): void {
+    this.source = { ...this.source, slowQueries: undefined };
+  }
+
+  /** Adds a condition to the later runs of a query that is not part of a join. */
+  narrowTo(key: JoinKey): void {
+    this.#onlyKey = key;
   }
 
   /** Turns on the recording for `explain`. Call it before the query runs, and call the returned function afterwards. */
@@ -232,7 +244,7 @@ export class PipelineQuery {
   }
 
   #currentPlan(): QueryPlan {
-    const key = this.#joinKey();
+    const key = this.#joinKey() ?? this.#onlyKey;
     if (key === undefined) return this.plan;
     return narrowed(this.plan, planWithin(this.#within, { filter: joinFilter(key) }));
   }
@@ -245,7 +257,7 @@ export class PipelineQuery {
   #execute(): QueryExecution {
     const execution = new QueryExecution(this.#currentPlan(), this.source);
     if (this.#explains) execution.prepareExplanation();
-    return (this.#latest = this.#within.run.counting(execution));
+    return (this.#latest = this.#within.run.counting(execution, this.#within.parents.length > 0));
   }
 
   #note(execution: QueryExecution): void {

@@ -65,13 +65,15 @@ export class PipelineRun extends ManyFields implements Turns {
   stageCount = 0;
   /** The own collation of the first collection that `open` was given. */
   firstCollation: object | undefined;
+  /** Is called once, at the end of `close`. */
+  onClose: (() => void) | undefined;
   readonly #documents: DocumentRows;
   readonly #context: SourceContext;
   readonly #space: SortSpace;
   readonly #decoding: Decoding;
   readonly #sources = new Map<string, DocumentSource>();
   readonly #sorters = new Set<ExternalSorter>();
-  /** Its first query, and the latest of a sub-pipeline. */
+  /** Its own query, and the latest of a sub-pipeline. */
   readonly #queries: { readonly heldBytes: number }[] = [];
   /** Each gives back the memory of a large filter. */
   readonly #heldFilters: Reservation[] = [];
@@ -137,8 +139,8 @@ export class PipelineRun extends ManyFields implements Turns {
   }
 
   /** Has `heldBytes` count a query that begins. */
-  counting<T extends { readonly heldBytes: number }>(query: T): T {
-    this.#queries[Math.min(this.#queries.length, 1)] = query;
+  counting<T extends { readonly heldBytes: number }>(query: T, isNested: boolean): T {
+    this.#queries[Number(isNested)] = query;
     return query;
   }
 
@@ -297,7 +299,10 @@ export class PipelineRun extends ManyFields implements Turns {
     for (const held of this.#heldFilters.splice(0)) held.release();
     this.#view?.close();
     this.#view = undefined;
+    const { onClose } = this;
+    this.onClose = undefined;
     for (const sorter of this.#sorters) await this.endSort(sorter);
+    onClose?.();
   }
 }
 

@@ -123,8 +123,7 @@ export async function compilePipeline(
     calls.push(new StageCall({ name, operand: checked, at }, within, left.slice(position + 1)));
     stages.push(await STAGES.get(name)!(calls.at(-1)!));
   }
-  for (const [position, call] of calls.entries())
-    if (call.name === "$lookup") call.later = calls.slice(position + 1);
+  linkJoins(calls, query);
   if (query !== undefined) query.need = needOf(calls);
   const counted = query && calls[0] && counting(calls[0], query);
   if (counted !== undefined) stages[0] = counted;
@@ -135,6 +134,14 @@ export async function compilePipeline(
     );
   const search = { explaining: () => () => calls[0]?.query };
   return { stage, query: query ?? search, leading: query, calls };
+}
+
+function linkJoins(calls: readonly StageCall[], query: PipelineQuery | undefined): void {
+  for (const [position, call] of calls.entries()) {
+    if (call.name !== "$lookup") continue;
+    call.later = calls.slice(position + 1);
+    if (position === 0) call.inputQuery = query;
+  }
 }
 
 /** MongoDB's error codes for an `$out` or `$merge` within each of these stages. */

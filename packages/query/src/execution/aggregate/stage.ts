@@ -47,6 +47,7 @@ import { sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortSpec, byScore, parseSort } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { DecodedStage } from "./passing-on.ts";
+import type { PipelineQuery } from "./pipeline-query.ts";
 import { type PipelineRun } from "./pipeline-run.ts";
 import type { Pipeline } from "./pipeline.ts";
 import {
@@ -150,6 +151,8 @@ export class StageCall extends Call {
   decoded: DecodedStage | undefined;
   /** For a `$lookup`, the calls of `following`, once the whole pipeline has been compiled. */
   later: readonly StageCall[] = [];
+  /** For a `$lookup` that directly follows the pipeline's query, that query. */
+  inputQuery: PipelineQuery | undefined;
   readonly #compiler: ExpressionCompiler;
   #reader: PathReader | "all" | undefined;
   /** All constants of a stage share one limit of work. */

@@ -258,3 +258,30 @@ test("a serializable join through an index conflicts only with writes of its key
 
     expect([await outcome(499), await outcome(500)]).toEqual(["TXN_CONFLICT", "committed"]);
   }));
+
+test("a selective filter on the joined side runs first, and its keys reach the outer index", () =>
+  withShop(true, async (shop) => {
+    await fill(shop, 2000);
+    await shop.orders.createIndex("customer");
+    await shop.orders.insert({ _id: 3000, customer: [] });
+    await shop.customers.insert({ _id: 2000 });
+    const ofCustomer = (_id: number): object[] => [
+      WITH_CUSTOMER,
+      { $unwind: "$of" },
+      { $match: { "of._id": _id } },
+      { $project: { _id: 1 } },
+      { $sort: { _id: -1 } },
+    ];
+    const found = (_id: number): Promise<unknown[]> =>
+      shop.orders.aggregate(ofCustomer(_id)).toArray();
+
+    const { query } = await shop.orders.aggregate(ofCustomer(7)).explain();
+
+    expect(query).toMatchObject({ documentsExamined: 2 });
+    // An empty array joins the customer without a number, but the filter `null` would not find it.
+    expect([await found(7), await found(2000), await found(-1)]).toEqual([
+      [{ _id: 2001 }, { _id: 1 }],
+      [{ _id: 3000 }],
+      [],
+    ]);
+  }));
