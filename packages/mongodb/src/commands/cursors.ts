@@ -18,6 +18,7 @@ import {
   type Environment,
   FreshMap,
   type KvsError,
+  ManyFields,
   type Reservation,
   type Soon,
   TurnBudget,
@@ -328,7 +329,7 @@ interface CursorFacts extends CursorOptions {
   readonly onEnd: () => void;
 }
 
-class Cursor implements BoundedCursor, ResultSink {
+class Cursor extends ManyFields implements BoundedCursor, ResultSink {
   readonly facts: CursorFacts;
   isBusy = false;
   isEnded = false;
@@ -353,6 +354,7 @@ class Cursor implements BoundedCursor, ResultSink {
   #unlist: (() => void) | undefined;
 
   constructor(environment: Environment, batches: Batches<FoundDocument>, facts: CursorFacts) {
+    super();
     this.#environment = environment;
     this.#batches = batches;
     this.facts = facts;
