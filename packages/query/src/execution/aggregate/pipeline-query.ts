@@ -1,5 +1,6 @@
 /** The query that the leading stages of a pipeline become. In a join it runs once for each outer document. */
 import { type AnyDocument, type DocumentValue, bsonTypeOf } from "@kvs/codec/internal";
+import { ManyFields } from "@kvs/env";
 import { type Explanation, type SortDirection } from "@kvs/protocol";
 import { planForSource } from "../../indexes/series/sorted-meta.ts";
 import { type DocumentSource } from "../../plans/collection-view.ts";
@@ -152,7 +153,7 @@ export function joinFilter({ path, values }: JoinKey): AnyDocument {
  * collection, the collection is read into a `JoinTable`, if there is memory for it. Later runs take their candidates
  * from the table, unless the table offers more of them than the latest wasteful run examined.
  */
-export class PipelineQuery {
+export class PipelineQuery extends ManyFields {
   /** What the next stage reads of each document. */
   need: Need = "whole";
   /** The operands of the `$match` stages that it has replaced. */
@@ -180,6 +181,7 @@ export class PipelineQuery {
   #isSeries: boolean | undefined;
 
   constructor(within: PipelineContext, source: DocumentSource, plan: QueryPlan, joinPath?: string) {
+    super();
     this.#within = within;
     this.source = source;
     this.plan = plan;
