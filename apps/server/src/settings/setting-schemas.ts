@@ -141,7 +141,8 @@ export function withSynonyms<Name extends string>(
 /** Refuses a value. The message follows the name of its setting. */
 export function fail(context: z.core.ParsePayload, message: string): never {
   context.issues.push({ code: "custom", message, input: context.value });
-  return z.NEVER;
+  // zod discards the result. Its own `NEVER` is no function, so it could not be loaded on demand.
+  return {} as never;
 }
 
 function hintOn(value: unknown): string {

@@ -124,43 +124,47 @@ export const DOCUMENT: AnswerFormat<FoundDocument | undefined> = {
   },
 };
 
-const PLAN = z.object({
-  type: z.enum(["scan", "id", "index", "union", "intersection"]),
-  reads: z.array(
-    z.object({
-      index: z.string(),
-      bounds: z.record(z.string(), z.string()),
-      isReverse: z.boolean(),
-    }),
-  ),
-  isCovered: z.boolean(),
-  filtersDocuments: z.boolean(),
-  sortsDocuments: z.boolean(),
-  isMerged: z.optional(z.boolean()),
-  estimatedRows: z.number(),
-});
+function planSchema(): z.ZodMiniType<Explanation["plan"]> {
+  return z.object({
+    type: z.enum(["scan", "id", "index", "union", "intersection"]),
+    reads: z.array(
+      z.object({
+        index: z.string(),
+        bounds: z.record(z.string(), z.string()),
+        isReverse: z.boolean(),
+      }),
+    ),
+    isCovered: z.boolean(),
+    filtersDocuments: z.boolean(),
+    sortsDocuments: z.boolean(),
+    isMerged: z.optional(z.boolean()),
+    estimatedRows: z.number(),
+  });
+}
 
-const INDEX_KEY = z.record(
-  z.string(),
-  z.custom<1 | -1>((order) => order === 1 || order === -1),
-);
+function indexKeySchema(): z.ZodMiniType<Record<string, 1 | -1>> {
+  return z.record(
+    z.string(),
+    z.custom<1 | -1>((order) => order === 1 || order === -1),
+  );
+}
 
 const EXPLANATION_SCHEMA = new MessageSchema<Explanation>(
   "the response to EXPLAIN",
   { maxBytes: DOCUMENT_MAX_BYTES },
-  {
-    plan: PLAN,
-    rejectedPlans: z.array(PLAN),
+  () => ({
+    plan: planSchema(),
+    rejectedPlans: z.array(planSchema()),
     isCached: z.boolean(),
     keysExamined: z.number(),
     documentsExamined: z.number(),
     documentsReturned: z.number(),
     buckets: z.optional(z.object({ read: z.number(), skipped: z.number() })),
     timeMs: z.number(),
-    suggestedIndex: z.optional(INDEX_KEY),
-    furtherIndexes: z.optional(z.array(INDEX_KEY)),
+    suggestedIndex: z.optional(indexKeySchema()),
+    furtherIndexes: z.optional(z.array(indexKeySchema())),
     suggestedCollation: z.optional(z.record(z.string(), z.unknown())),
-  },
+  }),
 );
 
 export const EXPLANATION: AnswerFormat<Explanation> = {
@@ -177,7 +181,7 @@ export const EXPLANATION: AnswerFormat<Explanation> = {
 const STATS_SCHEMA = new MessageSchema<DatabaseStats>(
   "the response to STATS",
   { maxBytes: DOCUMENT_MAX_BYTES },
-  {
+  () => ({
     name: z.string(),
     collections: z.array(z.string()),
     version: z.number(),
@@ -208,7 +212,7 @@ const STATS_SCHEMA = new MessageSchema<DatabaseStats>(
         maxBytes: z.optional(z.number()),
       }),
     ),
-  },
+  }),
 );
 
 /** A program's own database may add members of any type that documents hold, so this uses their codec and keeps them. */

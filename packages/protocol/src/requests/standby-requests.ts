@@ -124,49 +124,51 @@ export interface StandbyAnswers {
 
 const LIMITS = { maxBytes: MEMBERS_BYTES_MAX };
 /** One for each node of the largest cluster. */
-const DISKS = z.array(z.string().check(z.maxLength(64))).check(z.maxLength(100));
+function disksSchema(): z.ZodMiniType<string[]> {
+  return z.array(z.string().check(z.maxLength(64))).check(z.maxLength(100));
+}
 
-const STATUS = new MessageSchema<StandbyStatus>("the standby status", LIMITS, {
+const STATUS = new MessageSchema<StandbyStatus>("the standby status", LIMITS, () => ({
   nodeName: z.string(),
   role: z.enum(ROLES),
   state: z.enum(STATES),
-  version: countSchema,
+  version: countSchema(),
   history: z.array(
     objectSchema<StandbyStatus["history"][number]>({
       id: z.string(),
-      forkTs: countSchema,
+      forkTs: countSchema(),
       replaces: z.optional(z.array(z.string())),
     }),
   ),
   otherSite: z.optional(z.string()),
-  lagMs: z.optional(countSchema),
-  forkVersion: z.optional(countSchema),
+  lagMs: z.optional(countSchema()),
+  forkVersion: z.optional(countSchema()),
   cause: z.optional(z.string()),
-  disks: z.optional(DISKS),
+  disks: z.optional(disksSchema()),
   catchUp: z.optional(
     objectSchema<CatchUpProgress>({
-      version: countSchema,
-      copiedBytes: z.optional(countSchema),
-      totalBytes: z.optional(countSchema),
+      version: countSchema(),
+      copiedBytes: z.optional(countSchema()),
+      totalBytes: z.optional(countSchema()),
     }),
   ),
-});
+}));
 
-const RESULT = new MessageSchema<PromotionResult>("the result of a promotion", LIMITS, {
+const RESULT = new MessageSchema<PromotionResult>("the result of a promotion", LIMITS, () => ({
   timeline: z.string(),
-  forkVersion: countSchema,
+  forkVersion: countSchema(),
   isPlanned: z.boolean(),
-});
+}));
 
-const FENCE = new MessageSchema<FenceRequest>("a fence", LIMITS, {
+const FENCE = new MessageSchema<FenceRequest>("a fence", LIMITS, () => ({
   timeline: z.string().check(z.maxLength(64)),
-  disks: DISKS,
-});
+  disks: disksSchema(),
+}));
 
 const CANCEL = new MessageSchema<{ fenceVersion: number; disks: readonly string[] }>(
   "a canceled promotion",
   LIMITS,
-  { fenceVersion: countSchema, disks: DISKS },
+  () => ({ fenceVersion: countSchema(), disks: disksSchema() }),
 );
 
 function answerOf<T extends object>(schema: MessageSchema<T>): AnswerFormat<T> {

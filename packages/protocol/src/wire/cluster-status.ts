@@ -235,79 +235,89 @@ function foundingDocument({ diskId, founders, isDone }: FoundingRecord): Documen
   return { diskId, isDone, founders: founders.map((each) => ({ ...each })) };
 }
 
-const FOUNDING = objectSchema<FoundingRecord>({
-  diskId: z.string(),
-  isDone: z.boolean(),
-  founders: z.array(objectSchema<Founder>({ id: countSchema, diskId: z.string() })),
-});
+function foundingSchema(): z.ZodMiniType<FoundingRecord> {
+  return objectSchema<FoundingRecord>({
+    diskId: z.string(),
+    isDone: z.boolean(),
+    founders: z.array(objectSchema<Founder>({ id: countSchema(), diskId: z.string() })),
+  });
+}
 
-const SURVIVAL = objectSchema<Survival>({
-  largest: z.enum(LOSS_UNITS),
-  possible: z.enum(LOSS_UNITS),
-  nodes: countSchema,
-  zones: z.array(z.string()),
-  regions: z.array(z.string()),
-});
+function survivalSchema(): z.ZodMiniType<Survival> {
+  return objectSchema<Survival>({
+    largest: z.enum(LOSS_UNITS),
+    possible: z.enum(LOSS_UNITS),
+    nodes: countSchema(),
+    zones: z.array(z.string()),
+    regions: z.array(z.string()),
+  });
+}
 
-const TIMING = objectSchema<NodeTiming>({
-  electionTimeoutMs: countSchema,
-  syncMs: countSchema,
-  isDiskSlow: z.boolean(),
-});
+function timingSchema(): z.ZodMiniType<NodeTiming> {
+  return objectSchema<NodeTiming>({
+    electionTimeoutMs: countSchema(),
+    syncMs: countSchema(),
+    isDiskSlow: z.boolean(),
+  });
+}
 
-const MEMBER = objectSchema<ClusterMember>({
-  id: countSchema,
-  name: z.string(),
-  address: z.string(),
-  role: z.enum(MEMBER_ROLES),
-  isLeader: z.boolean(),
-  hasJoined: z.boolean(),
-  matchIndex: z.optional(countSchema),
-  isActive: z.optional(z.boolean()),
-  isPresumed: z.optional(z.boolean()),
-  region: z.optional(z.string()),
-  zone: z.optional(z.string()),
-  preferredRegion: z.optional(z.string()),
-});
+function memberSchema(): z.ZodMiniType<ClusterMember> {
+  return objectSchema<ClusterMember>({
+    id: countSchema(),
+    name: z.string(),
+    address: z.string(),
+    role: z.enum(MEMBER_ROLES),
+    isLeader: z.boolean(),
+    hasJoined: z.boolean(),
+    matchIndex: z.optional(countSchema()),
+    isActive: z.optional(z.boolean()),
+    isPresumed: z.optional(z.boolean()),
+    region: z.optional(z.string()),
+    zone: z.optional(z.string()),
+    preferredRegion: z.optional(z.string()),
+  });
+}
 
-const REPLICA = objectSchema<ReadReplicaStatus>({
-  name: z.string(),
-  address: z.string(),
-  source: z.string(),
-  region: z.optional(z.string()),
-  zone: z.optional(z.string()),
-  lagMs: z.optional(countSchema),
-  gateways: z.optional(z.record(z.string(), z.string())),
-});
+function replicaSchema(): z.ZodMiniType<ReadReplicaStatus> {
+  return objectSchema<ReadReplicaStatus>({
+    name: z.string(),
+    address: z.string(),
+    source: z.string(),
+    region: z.optional(z.string()),
+    zone: z.optional(z.string()),
+    lagMs: z.optional(countSchema()),
+    gateways: z.optional(z.record(z.string(), z.string())),
+  });
+}
 
 const STATUS = new MessageSchema<ClusterStatus>(
   "the cluster status",
   { maxBytes: MEMBERS_BYTES_MAX },
-  {
-    clusterId: countSchema,
+  () => ({
+    clusterId: countSchema(),
     nodeName: z.string(),
-    nodeId: z.optional(countSchema),
+    nodeId: z.optional(countSchema()),
     serverVersion: z.optional(z.string()),
     release: z.optional(z.string()),
     role: z.enum(NODE_ROLES),
-    term: countSchema,
+    term: countSchema(),
     leaderName: z.optional(z.string()),
-    commitIndex: countSchema,
-    appliedIndex: countSchema,
-    nextId: countSchema,
-    members: z.array(MEMBER),
-    replicas: z.optional(z.array(REPLICA)),
+    commitIndex: countSchema(),
+    appliedIndex: countSchema(),
+    nextId: countSchema(),
+    members: z.array(memberSchema()),
+    replicas: z.optional(z.array(replicaSchema())),
     isStandby: z.optional(z.boolean()),
     isStandalone: z.optional(z.boolean()),
-    timelineStart: z.optional(countSchema),
+    timelineStart: z.optional(countSchema()),
     preferredRegion: z.optional(z.string()),
-    survival: z.optional(SURVIVAL),
-    timing: z.optional(TIMING),
+    survival: z.optional(survivalSchema()),
+    timing: z.optional(timingSchema()),
     declinesLeadership: z.optional(z.boolean()),
-    founding: z.optional(FOUNDING),
+    founding: z.optional(foundingSchema()),
     gateways: z.optional(z.record(z.string(), z.string())),
     isWatched: z.optional(z.boolean()),
-  },
+  }),
 );
 
 /** The status in an answer to CLUSTER_STATUS. @throws {KvsError} as `parseClusterStatus`; `CODEC_…`. */

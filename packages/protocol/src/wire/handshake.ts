@@ -175,47 +175,53 @@ function ifKnown<T>(schema: z.ZodMiniType<T>): z.ZodMiniOptional<z.ZodMiniType<T
 }
 
 /** A list of connection ids, or of other names. Unexpected values are ignored here too. */
-const ids = z.optional(
-  z.pipe(
-    z.unknown(),
-    z.transform((value): string[] | undefined => {
-      const texts = Array.isArray(value) ? value.filter((id) => typeof id === "string") : [];
-      return texts.length === 0 ? undefined : texts.slice(0, IDS_MAX);
-    }),
-  ),
-);
+function idsSchema(): z.ZodMiniOptional<z.ZodMiniType<string[] | undefined>> {
+  return z.optional(
+    z.pipe(
+      z.unknown(),
+      z.transform((value): string[] | undefined => {
+        const texts = Array.isArray(value) ? value.filter((id) => typeof id === "string") : [];
+        return texts.length === 0 ? undefined : texts.slice(0, IDS_MAX);
+      }),
+    ),
+  );
+}
 
-const CREDENTIALS = objectSchema<Credentials>({
-  method: z.string(),
-  text: z.string(),
-  token: z.optional(z.string()),
-  takesToken: z.optional(z.boolean()),
-  setup: z.optional(
-    objectSchema<Setup>({
-      code: z.string(),
-      salt: z.string(),
-      iterations: countSchema,
-      storedKey: z.string(),
-      serverKey: z.string(),
-    }),
-  ),
-});
+function credentialsSchema(): z.ZodMiniType<Credentials> {
+  return objectSchema<Credentials>({
+    method: z.string(),
+    text: z.string(),
+    token: z.optional(z.string()),
+    takesToken: z.optional(z.boolean()),
+    setup: z.optional(
+      objectSchema<Setup>({
+        code: z.string(),
+        salt: z.string(),
+        iterations: countSchema(),
+        storedKey: z.string(),
+        serverKey: z.string(),
+      }),
+    ),
+  });
+}
 
 /** Never taken for absent, and never described: the value may be a secret. */
 const MALFORMED_CREDENTIALS: Credentials = { method: "malformed", text: "" };
 
-const LOGIN = objectSchema<Login>({
-  // Later versions may know more of both, which are only shown.
-  type: z.custom<Login["type"]>((value) => typeof value === "string"),
-  method: z.custom<Login["method"]>((value) => typeof value === "string"),
-  name: z.string(),
-  roles: z.array(z.string()),
-  signature: z.optional(z.string()),
-  token: z.optional(z.string()),
-  expiresInMs: z.optional(countSchema),
-});
+function loginSchema(): z.ZodMiniType<Login> {
+  return objectSchema<Login>({
+    // Later versions may know more of both, which are only shown.
+    type: z.custom<Login["type"]>((value) => typeof value === "string"),
+    method: z.custom<Login["method"]>((value) => typeof value === "string"),
+    name: z.string(),
+    roles: z.array(z.string()),
+    signature: z.optional(z.string()),
+    token: z.optional(z.string()),
+    expiresInMs: z.optional(countSchema()),
+  });
+}
 
-const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
+const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, () => ({
   versions: z.pipe(
     z.array(z.unknown()),
     z.transform((versions) => versions.filter((version) => typeof version === "number")),
@@ -229,18 +235,18 @@ const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
   takesNotes: ifKnown(z.literal(true)),
   repeatsInOrder: ifKnown(z.literal(true)),
   isTraced: ifKnown(z.literal(true)),
-  compression: ids,
-  replaces: ids,
-  suspects: ids,
+  compression: idsSchema(),
+  replaces: idsSchema(),
+  suspects: idsSchema(),
   credentials: z.optional(
     z.pipe(
-      z.catch(z.nullish(CREDENTIALS), MALFORMED_CREDENTIALS),
+      z.catch(z.nullish(credentialsSchema()), MALFORMED_CREDENTIALS),
       z.transform((credentials) => credentials ?? undefined),
     ),
   ),
-});
+}));
 
-const WELCOME = new MessageSchema<Welcome>("the response to HELLO", HANDSHAKE, {
+const WELCOME = new MessageSchema<Welcome>("the response to HELLO", HANDSHAKE, () => ({
   version: z.number(),
   nodeId: z.string(),
   release: ifKnown(z.string()),
@@ -249,17 +255,17 @@ const WELCOME = new MessageSchema<Welcome>("the response to HELLO", HANDSHAKE, {
   takesAtCommit: ifKnown(z.literal(true)),
   transactionPrefix: ifKnown(z.string()),
   connectionId: ifKnown(z.string()),
-  held: ids,
+  held: idsSchema(),
   compression: ifKnown(z.enum(["fast", "zstd"])),
   isStandby: ifKnown(z.literal(true)),
   isStandalone: ifKnown(z.literal(true)),
-  clusterId: ifKnown(countSchema),
+  clusterId: ifKnown(countSchema()),
   leaderAddress: ifKnown(z.string()),
-  standbyNodes: ids,
-  timelineStart: ifKnown(countSchema),
+  standbyNodes: idsSchema(),
+  timelineStart: ifKnown(countSchema()),
   challenge: z.optional(z.string()),
-  login: z.optional(LOGIN),
-});
+  login: z.optional(loginSchema()),
+}));
 
 /**
  * Reads the document of a HELLO.

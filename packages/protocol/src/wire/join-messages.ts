@@ -77,29 +77,29 @@ export function checkNodeName(name: string): void {
 const JOIN_REQUEST = new MessageSchema<JoinRequest>(
   "the request to join a cluster",
   { maxBytes: JOIN_REQUEST_BYTES_MAX },
-  {
+  () => ({
     token: z.string(),
     name: z.string(),
     address: z.string(),
     attempt: z.string(),
-    version: countSchema,
-    newestFormat: z.optional(countSchema),
-  },
+    version: countSchema(),
+    newestFormat: z.optional(countSchema()),
+  }),
 );
 
 const INVITATION = new MessageSchema<Invitation>(
   "the invitation to a cluster",
   { maxBytes: MEMBERS_BYTES_MAX },
-  {
-    clusterId: countSchema,
-    nodeId: countSchema,
+  () => ({
+    clusterId: countSchema(),
+    nodeId: countSchema(),
     nodeName: z.string(),
     isWitness: z.boolean(),
     members: z.array(
-      objectSchema<NodeRecord>({ id: countSchema, name: z.string(), address: z.string() }),
+      objectSchema<NodeRecord>({ id: countSchema(), name: z.string(), address: z.string() }),
     ),
-    format: z.optional(countSchema),
-  },
+    format: z.optional(countSchema()),
+  }),
 );
 
 export function joinRequestDocument(request: JoinRequest): DocumentObject {

@@ -47,7 +47,9 @@ export function objectSchema<T>(members: MembersOf<T>): z.ZodMiniType<T> {
 }
 
 /** An integer from 0 to 2^53 - 1. */
-export const countSchema: z.ZodMiniType<number> = z.int().check(z.nonnegative());
+export function countSchema(): z.ZodMiniType<number> {
+  return z.int().check(z.nonnegative());
+}
 
 export interface MessageLimits {
   /** The longest encoded message. */
@@ -62,13 +64,17 @@ const DEPTH_MAX = 16;
 /** What a message holds, how it is checked, and how long it may be. */
 export class MessageSchema<T> {
   readonly #what: string;
-  readonly #schema: z.ZodMiniType<T>;
+  readonly #members: () => MembersOf<T>;
   readonly #limits: MessageLimits;
+  #schema: z.ZodMiniType<T> | undefined;
 
-  /** @param what What the message is, for errors: `the status of a cluster`. */
-  constructor(what: string, limits: MessageLimits, members: MembersOf<T>) {
+  /**
+   * @param what What the message is, for errors: `the status of a cluster`.
+   * @param members Is called for the first message, so that an embedded database never loads zod.
+   */
+  constructor(what: string, limits: MessageLimits, members: () => MembersOf<T>) {
     this.#what = what;
-    this.#schema = objectSchema(members);
+    this.#members = members;
     this.#limits = limits;
   }
 
@@ -85,6 +91,7 @@ export class MessageSchema<T> {
 
   /** Validates a value and drops unknown members. @throws {KvsError} with this message's code, naming the wrong member. */
   check(value: unknown): T {
+    this.#schema ??= objectSchema(this.#members());
     const result = this.#schema.safeParse(value, { error: describeIssue });
     if (result.success) return result.data;
     const { path, message } = result.error.issues[0]!;

@@ -14,11 +14,11 @@ interface Example {
   readonly tags: readonly string[];
 }
 
-const EXAMPLE = new MessageSchema<Example>(
-  "an example",
-  { maxBytes: 400 },
-  { id: countSchema, name: z.optional(z.string()), tags: z.array(z.string()) },
-);
+const EXAMPLE = new MessageSchema<Example>("an example", { maxBytes: 400 }, () => ({
+  id: countSchema(),
+  name: z.optional(z.string()),
+  tags: z.array(z.string()),
+}));
 
 test("messages are the bytes that earlier programs write and read", () => {
   const integers = [0, 31, 32, 63, 64, 127, 128, 255, 256, 65_535, 65_536].concat([
