@@ -10,7 +10,7 @@
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { bundleOne, bundleScripts, licencesOf, loaderOf, root, sources } from "./bundling.mjs";
+import { bundleOne, bundleScripts, licencesOf, root, sources } from "./bundling.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 const into = resolve(process.argv[2]);
@@ -34,7 +34,7 @@ const worker = { input: join(app, "src", "worker.ts"), external: [...LAZY.keys()
 const [server] = await bundleScripts(worker, { codeSplitting: false });
 bundled.push(...server.moduleIds);
 write("server.js", server.code);
-write("worker.js", loaderOf(server, "load-server.cjs"));
+copyFileSync(join(import.meta.dirname, "load-server.cjs"), join(into, "worker.js"));
 
 writeDeclarations({
   root,

@@ -8,6 +8,7 @@
  *     dist/react.js, react.cjs            the hook for React, which imports nothing else
  *     dist/tanstack.js, tanstack.cjs      the collection for TanStack DB, which imports nothing
  *     dist/kvs-server.js, kvsctl.js       the programs
+ *     dist/NAME-HASH.js                   the chunks, which `index.js` and `kvsctl.js` run from cached bytecode
  *     dist/server.cjs                     the server, as one script: V8 keeps all its bytecode between starts
  *     dist/library.cjs                    what the imports need beyond that script, for loaders without ES modules, such as Jest's
  *     dist/opentelemetry.cjs              the SDK, which it loads only if it exports traces or metrics
@@ -25,15 +26,16 @@ import { dirname, join, resolve } from "node:path";
 import { rolldown } from "rolldown";
 import { bundleWeb } from "./build-web.mjs";
 import {
+  ASCII_ONLY,
   bundleOne,
   bundleOptions,
   bundleScripts,
   licencesOf,
-  loaderOf,
   root,
   sources,
 } from "./bundling.mjs";
 import { buildConsole } from "../../packages/console/build.mjs";
+import { checkChunk, importsByChunk, withChunkLoader, withPlainBody } from "./chunks.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 /** What users import, by the name of its file. */
@@ -55,6 +57,12 @@ const ADAPTERS = ["react", "tanstack"];
 const PROGRAMS = {
   main: "apps/server/src/main.ts",
   "kvsctl-main": "apps/kvsctl/bin/kvsctl.js",
+};
+/** Most programs never use these. `chunk-loader.cjs` runs each when one of its exports is first used. */
+const LAZY_LIBRARIES = {
+  re2js: /node_modules[/\\]re2js[/\\]/,
+  stemmers: /node_modules[/\\]@orama[/\\]stemmers[/\\]/,
+  zod: /node_modules[/\\]zod[/\\]/,
 };
 const OPENTELEMETRY = join(root, "apps/server/src/telemetry/sdk.ts");
 const WORKERS = ["network-worker", "compression-worker"];
@@ -108,12 +116,16 @@ async function bundle() {
     chunkFileNames: "[name]-[hash].js",
     // Each entry uses other parts of these packages, which would become some thirty tiny files to load.
     codeSplitting: {
-      groups: ["env", "codec"].map((name) => ({
-        name: `${name}-shared`,
-        test: (id) => id.startsWith(join(root, "packages", name, "src")),
-      })),
+      groups: [
+        ...["env", "codec"].map((name) => ({
+          name: `${name}-shared`,
+          test: (id) => id.startsWith(join(root, "packages", name, "src")),
+        })),
+        ...Object.entries(LAZY_LIBRARIES).map(([name, test]) => ({ name: `lazy-${name}`, test })),
+      ],
     },
     hashCharacters: "hex",
+    minify: ASCII_ONLY,
     comments: { legal: true, annotation: false, jsdoc: false },
     // Evaluated before the chunks that follow it. The import of the timers takes them before a test can fake them.
     banner: (chunk) =>
@@ -121,14 +133,24 @@ async function bundle() {
         ? 'import "./check-node.cjs";\nimport "node:timers";'
         : "",
   });
-  for (const { fileName } of output) {
-    const file = join(dist, fileName);
+  const shared = importsByChunk(output).get("index.js");
+  for (const chunk of output) {
+    const file = join(dist, chunk.fileName);
     const code = readFileSync(file, "utf8").replace(/^#!.*\n/, "");
-    if (fileName === "main.js") writeFileSync(file, withRequire(code));
-    else if (fileName === "index.js") writeFileSync(file, withBuiltins(code));
-    else writeFileSync(file, withLateNames(withBundlableRequire(code)));
+    writeFileSync(file, finishModule(chunk, code, shared));
   }
   return output.flatMap((chunk) => Object.keys(chunk.modules ?? {}));
+}
+
+/** @param shared The chunks that `index.js` imports. They have the classes that it exports. */
+function finishModule({ fileName, isEntry }, code, shared) {
+  if (fileName === "main.js") return withRequire(code);
+  if (fileName === "index.js" || fileName === "kvsctl-main.js")
+    return withChunkLoader(withBuiltins(code), shared);
+  if (isEntry || shared.has(fileName)) return withLateNames(withBundlableRequire(code));
+  const finished = withLateNames(withPlainBody(withBundlableRequire(code)));
+  checkChunk(fileName, finished);
+  return finished;
 }
 
 async function bundleAdapter(name) {
@@ -218,7 +240,6 @@ async function bundleServer() {
       paths: { opentelemetry: "./opentelemetry.cjs", re2js: "./re2js.cjs" },
     },
   );
-  const server = scripts.find(({ name }) => name === "server");
   const opentelemetry = await bundleOne({ input: OPENTELEMETRY });
   const re2js = await bundleOne({ input: "re2js", cwd: join(root, "packages/query") });
   for (const name of WORKERS) {
@@ -227,7 +248,7 @@ async function bundleServer() {
     writeFileSync(join(dist, `${name}.js`), worker.code);
   }
   for (const { fileName, code } of scripts) writeFileSync(join(dist, fileName), code);
-  writeFileSync(join(dist, "serve.cjs"), loaderOf(server, "load-serve.cjs"));
+  cpSync(join(here, "load-serve.cjs"), join(dist, "serve.cjs"));
   // The test server's `Host` looks for the worker with the extension of its own file.
   writeFileSync(join(dist, "worker.cjs"), 'require("./serve.cjs").answerCalls();\n');
   writeFileSync(join(dist, "worker.js"), 'import "./worker.cjs";\n');

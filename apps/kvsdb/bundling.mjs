@@ -1,5 +1,4 @@
 /** What the builds of `kvsdb` and `kvsdb-memory-server` have in common. */
-import { hash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -27,6 +26,13 @@ export const bundleOptions = {
   },
 };
 
+/** V8 takes a text in ASCII as it is. Any other text is decoded, and takes two bytes for each character. */
+export const ASCII_ONLY = {
+  compress: false,
+  mangle: false,
+  codegen: { asciiOnly: true, removeWhitespace: false },
+};
+
 /** One file of CommonJS, with all that it imports. Returns its `code` and `moduleIds`. */
 export async function bundleOne(input, output = {}) {
   return (await bundleCommonJs(input, { codeSplitting: false, ...output }))[0];
@@ -45,16 +51,11 @@ async function bundleCommonJs(input, output) {
  * @returns The `fileName`, `code` and `moduleIds` of each entry, of the bundler's helpers, and of libraries that are loaded late.
  */
 export async function bundleScripts(input, output = {}) {
-  const minify = {
-    compress: false,
-    mangle: false,
-    codegen: { asciiOnly: true, removeWhitespace: false },
-  };
   const plugins = [
     ...(input.plugins ?? bundleOptions.plugins),
     { name: "static", transform: withStaticImports },
   ];
-  const chunks = await bundleCommonJs({ ...input, plugins }, { minify, ...output });
+  const chunks = await bundleCommonJs({ ...input, plugins }, { minify: ASCII_ONLY, ...output });
   for (const { fileName, code, isEntry, moduleIds } of chunks) {
     // V8 would have no saved bytecode of such a chunk, and each use of its exports would be a lookup.
     const ours = moduleIds.find((id) => id.endsWith(".ts"));
@@ -62,12 +63,6 @@ export async function bundleScripts(input, output = {}) {
     if (Buffer.byteLength(code) !== code.length) throw new Error(`${fileName} is not all ASCII`);
   }
   return chunks;
-}
-
-/** The text of the file `loader` of this folder, with the hash of the script that it runs. */
-export function loaderOf(script, loader) {
-  const text = readFileSync(join(import.meta.dirname, loader), "utf8");
-  return text.replaceAll("HASH", hash("sha256", script.code).slice(0, 16));
 }
 
 function nameAndVersion() {

@@ -17,7 +17,7 @@ const LAZY = new Map(
 );
 
 exports.serve = async function serve() {
-  const { exported, save } = runScript(SCRIPT, "HASH", LAZY);
+  const { exported, save } = runScript(SCRIPT, "server", LAZY);
   await exported.serve();
   save();
 };
@@ -25,7 +25,7 @@ exports.serve = async function serve() {
 exports.answerCalls = function answerCalls() {
   const port = require("node:worker_threads").parentPort ?? process;
   // Its start calls other functions than that of the server, so it has a file of bytecode of its own.
-  const { exported, save } = runScript(SCRIPT, "HASH-test", LAZY);
+  const { exported, save } = runScript(SCRIPT, "test-server", LAZY);
   port.on("message", function saveAtStop({ type }) {
     if (type !== "stop") return;
     port.off("message", saveAtStop);

@@ -17,4 +17,4 @@ function saveAtStop({ type }) {
 }
 
 (parentPort ?? process).on("message", saveAtStop);
-const { save } = runScript(path.join(__dirname, "server.js"), "HASH", LAZY);
+const { save } = runScript(path.join(__dirname, "server.js"), "test-server", LAZY);

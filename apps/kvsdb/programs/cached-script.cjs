@@ -1,42 +1,66 @@
 "use strict";
 /**
- * Runs a bundle with the bytecode of an earlier run, if there is any.
+ * Compiles scripts with the bytecode of an earlier run, if there is any.
  *
- * Node's compile cache has only what is compiled when a file is loaded, and hashes the whole text each time. This one is
- * written after a start, so it also has the functions that a start calls. It lies beside the code and not in the temporary
- * folder, where other users could replace it. V8 rejects that of another version or of other flags, but runs damaged
- * bytecode, or ends the process at it. So the file ends with its CRC-32.
+ * Node's compile cache is a setting of the whole process, which a library must leave alone, and it
+ * has only what is compiled when a file is loaded. This cache is written after a start, so it also
+ * has the functions that a start calls.
+ *
+ * 1. The bytecode is in the folder `bytecode` beside the code. Only the owner of the code's folder
+ *    writes it, and a file that another user could have written is ignored.
+ * 2. V8 rejects the bytecode of another version or of other flags. But it compares only the length
+ *    of the source, and it runs damaged bytecode. So a file ends with the CRC-32 of both.
  */
+const { isAscii } = require("node:buffer");
 const fs = require("node:fs");
 const path = require("node:path");
 const { cachedDataVersionTag } = require("node:v8");
 const { Script } = require("node:vm");
-const { threadId } = require("node:worker_threads");
 const { crc32 } = require("node:zlib");
 
+const FOLDER = path.join(__dirname, "bytecode");
 const HEAD = "(function (require, exports, __filename, __dirname) {";
 const TAIL = "\n})";
+const CHECKSUM_BYTES = 4;
+const WRITABLE_BY_OTHERS = 0o022;
+
+const owner = fs.statSync(__dirname).uid;
+/** Windows has no owners and modes. There the folder inherits the access rights of the code. */
+const hasModes = process.geteuid !== undefined;
 
 /**
- * @param filename Of a module of CommonJS in ASCII, as `bundleScripts` makes it.
- * @param hash Of its text, of which V8 compares only the length.
+ * Runs a module of CommonJS, as `bundleScripts` makes it.
+ *
+ * @param name Names the file of bytecode.
  * @param lazy Modules that a start does not need, and where they are. No hot path may use them.
  * @returns What the bundle exports, and `save`, which writes the bytecode unless it is there.
  */
-exports.runScript = function runScript(filename, hash, lazy) {
-  const folder = path.dirname(filename);
-  const cache = path.join(
-    folder,
-    `server-${hash}-${process.version}-${process.arch}-${cachedDataVersionTag()}.cache`,
-  );
-  const isCached = !process.env.NODE_DISABLE_COMPILE_CACHE;
-  const cachedData = isCached ? readCache(cache) : undefined;
-  const script = new Script(readAsFunction(filename), { filename, cachedData });
+exports.runScript = function runScript(filename, name, lazy) {
+  const { run, save } = compileScript(readAsFunction(filename), filename, name);
   const exported = {};
-  script.runInThisContext()((name) => requireLazily(name, lazy), exported, filename, folder);
-  const isSaved = !isCached || script.cachedDataRejected === false;
-  return { exported, save: () => void (isSaved || writeCache(cache, script)) };
+  run((wanted) => requireLazily(wanted, lazy), exported, filename, path.dirname(filename));
+  return { exported, save: () => save?.() };
 };
+
+exports.compileScript = compileScript;
+
+/**
+ * @param source The UTF-8 of a function expression.
+ * @returns That function as `run`, and `save` if the bytecode is missing and may be written.
+ */
+function compileScript(source, filename, name) {
+  const text = source.toString(isAscii(source) ? "latin1" : "utf8");
+  if (process.env.NODE_DISABLE_COMPILE_CACHE)
+    return { run: new Script(text, { filename }).runInThisContext() };
+  const version = `${process.version}-${process.arch}-${cachedDataVersionTag()}`;
+  const cache = path.join(FOLDER, `${name}-${version}.cache`);
+  const sourceChecksum = crc32(source);
+  const script = new Script(text, { filename, cachedData: readCache(cache, sourceChecksum) });
+  const run = script.runInThisContext();
+  const isOwner = !hasModes || process.geteuid() === owner;
+  if (script.cachedDataRejected === false || !isOwner) return { run };
+  return { run, save: () => writeCache(cache, script, sourceChecksum) };
+}
 
 /** The parts are joined as bytes. If they were joined as strings, V8 would copy the megabytes of the script into its heap. */
 function readAsFunction(filename) {
@@ -50,7 +74,7 @@ function readAsFunction(filename) {
       at += count;
     }
     bytes.write(TAIL, end);
-    return bytes.toString("latin1");
+    return bytes;
   } finally {
     fs.closeSync(file);
   }
@@ -63,28 +87,43 @@ function requireLazily(name, lazy) {
   return Object.create(new Proxy({}, { get }));
 }
 
-function readCache(cache) {
+function readCache(cache, sourceChecksum) {
+  let file;
   try {
-    const file = fs.readFileSync(cache);
-    const bytecode = file.subarray(0, -4);
-    return checksumOf(bytecode).equals(file.subarray(-4)) ? bytecode : undefined;
+    file = fs.openSync(cache);
+    if (!isProtected(fs.fstatSync(file))) return undefined;
+    const bytes = fs.readFileSync(file);
+    const bytecode = bytes.subarray(0, -CHECKSUM_BYTES);
+    const isIntact = crc32(bytecode, sourceChecksum) === bytes.readUInt32LE(bytecode.length);
+    return isIntact ? bytecode : undefined;
   } catch {
     return undefined;
+  } finally {
+    if (file !== undefined) fs.closeSync(file);
   }
 }
 
-function checksumOf(bytes) {
-  return Buffer.from(Uint32Array.of(crc32(bytes)).buffer);
+/** Whether only the owner of the code can write a file or folder. */
+function isProtected({ uid, mode }) {
+  return !hasModes || (uid === owner && (mode & WRITABLE_BY_OTHERS) === 0);
 }
 
-function writeCache(cache, script) {
-  const partial = `${cache}.${process.pid}-${threadId}`;
+function writeCache(cache, script, sourceChecksum) {
+  const partial = `${cache}.${process.pid}-${require("node:worker_threads").threadId}`;
   try {
-    fs.accessSync(path.dirname(cache), fs.constants.W_OK);
+    fs.mkdirSync(FOLDER, { recursive: true, mode: 0o755 });
+    if (!isProtected(fs.lstatSync(FOLDER))) return;
+    fs.accessSync(FOLDER, fs.constants.W_OK);
     const bytecode = script.createCachedData();
-    fs.writeFileSync(partial, Buffer.concat([bytecode, checksumOf(bytecode)]));
-    fs.renameSync(partial, cache);
+    const checksum = Buffer.alloc(CHECKSUM_BYTES);
+    checksum.writeUInt32LE(crc32(bytecode, sourceChecksum));
+    try {
+      fs.writeFileSync(partial, Buffer.concat([bytecode, checksum]), { mode: 0o644 });
+      fs.renameSync(partial, cache);
+    } finally {
+      fs.rmSync(partial, { force: true });
+    }
   } catch {
-    // The folder is read-only, and each start compiles.
+    // The folder is read-only or the disk is full, and each start compiles.
   }
 }

@@ -17,10 +17,8 @@ test("damaged bytecode is replaced, and never run", async () => {
   const start = async (): Promise<string> =>
     (await promisify(execFile)(process.execPath, ["worker.cjs"], { cwd: folder, env: {} })).stdout;
   await start();
-  const cache = join(
-    folder,
-    (await readdir(folder)).find((name) => name.endsWith(".cache"))!,
-  );
+  const saved = join(folder, "bytecode");
+  const cache = join(saved, (await readdir(saved))[0]!);
   const bytes = await readFile(cache);
   bytes.write("wrong", bytes.indexOf("sound text"));
   await writeFile(cache, bytes);

@@ -423,7 +423,7 @@ describe.for(["kvsdb", "kvsdb-memory-server"])(
       const files = await readdir(join(own, "node_modules/mongodb-memory-server"), {
         recursive: true,
       });
-      expect(files.filter((file) => file.endsWith(".cache"))).toHaveLength(1);
+      expect(files.filter((file) => /test-server-.*\.cache$/.test(file))).toHaveLength(1);
       expect([imported.stdout, imported.stderr, stdout]).toEqual(["[ 'Ada' ]\n", "", "testset\n"]);
     });
   },
@@ -437,8 +437,9 @@ test("the second start of its server takes the bytecode that the first has saved
       program: [join(dist, "kvs-server.js")],
     });
     expect(await server.stop()).toMatchObject({ exitCode: 0 });
-    const names = (await readdir(dist)).filter((name) => name.endsWith(".cache"));
-    return Promise.all(names.map(async (name) => (await stat(join(dist, name))).mtimeMs));
+    const saved = join(dist, "bytecode");
+    const names = (await readdir(saved)).filter((name) => name.startsWith("server-"));
+    return Promise.all(names.map(async (name) => (await stat(join(saved, name))).mtimeMs));
   }
 
   const written = await startAndStop();
