@@ -1,6 +1,6 @@
 /** The public names, and those for the other packages of KVS, which may change in any release. */
 export * from "./index.ts";
-export { lastWordOf } from "./analysis/analyzer.ts";
+export { lastWordOf, unstemmedNumberOf } from "./analysis/analyzer.ts";
 export { autocompleteAnalyzers } from "./analysis/autocomplete.ts";
 export { LANGUAGES, type Language, stemOf } from "./analysis/stemmers.ts";
 export { stopWordsOf } from "./analysis/stop-words.ts";

@@ -31,6 +31,9 @@ export interface Analyzer {
  * @param start Where the token begins in the text, in UTF-16 code units.
  * @param end Where it ends, exclusive.
  * @param unstemmed The normalized word, if the built-in analyzer of a language has made a term of it that does not begin with it.
+ * @param number Lets an index find the term without looking it up. Within a process, terms with the
+ *   same number are equal, but equal terms may have different numbers. 0 means that it has none.
+ *   A sink that changes the term must not pass the number on.
  */
 // oxlint-disable-next-line eslint/max-params -- an object would be made for each token
 export type TokenSink = (
@@ -39,7 +42,13 @@ export type TokenSink = (
   start: number,
   end: number,
   unstemmed?: string,
+  number?: number,
 ) => void;
+
+/** The number of a token's `unstemmed` word, given that of its term. */
+export function unstemmedNumberOf(termNumber: number): number {
+  return termNumber === 0 ? 0 : termNumber + 1;
+}
 
 /** The arguments of a `TokenSink`. */
 export interface Token {

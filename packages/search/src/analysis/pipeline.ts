@@ -8,7 +8,7 @@
  * step from word to term, which a `WordCache` saves for all but the rare words.
  */
 import { type Sliced, atOnce } from "@kvs/env";
-import { type Analyzer, TERM_CHARACTERS_MAX, type TokenSink } from "./analyzer.ts";
+import { type Analyzer, TERM_CHARACTERS_MAX, type TokenSink, unstemmedNumberOf } from "./analyzer.ts";
 import { boundaryAt } from "./characters.ts";
 import { composed } from "./folding.ts";
 import type { WordCache } from "./word-cache.ts";
@@ -16,7 +16,7 @@ import type { WordCache } from "./word-cache.ts";
 export interface Pipeline {
   readonly characterFilters?: readonly CharacterFilter[];
   readonly tokenizer: Tokenizer;
-  /** Gives the term for a span of the text, or "" to drop it. The default is the span in NFC. */
+  /** Gives the term for a span of the text, or `undefined` to drop it. The default is the span in NFC. */
   readonly words?: WordCache;
   readonly tokenFilters?: readonly TokenFilter[];
   /** How many times as many tokens it may make as a plain analyzer. Its slices are shorter by that factor. */
@@ -121,12 +121,18 @@ class Run {
     const sink = this.#filters?.sink ?? last;
     this.#scan = tokenizer(text, (start, end, isAlternative) => {
       if (isAlternative !== true) this.positions++;
-      const term = words === undefined ? wordAt(text, start, end) : words.termOf(text, start, end);
-      const variant = words?.variant;
-      if (term !== "") sink(term, this.positions - 1, start, end, words?.unstemmed);
-      else if (words?.unstemmed !== undefined)
-        stopSink?.(words.unstemmed, this.positions - 1, start, end);
-      if (variant !== undefined) sink(variant, this.positions - 1, start, end);
+      const position = this.positions - 1;
+      if (words === undefined) {
+        const word = wordAt(text, start, end);
+        if (word !== "") sink(word, position, start, end, undefined);
+        return;
+      }
+      const term = words.termOf(text, start, end);
+      const { unstemmed, variant, number } = words;
+      if (term !== undefined) sink(term, position, start, end, unstemmed, number);
+      else if (unstemmed !== undefined)
+        stopSink?.(unstemmed, position, start, end, undefined, unstemmedNumberOf(number));
+      if (variant !== undefined) sink(variant, position, start, end);
     });
   }
 

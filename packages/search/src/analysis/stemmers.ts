@@ -45,5 +45,5 @@ const CACHES: ReadonlyMap<StemmerName, () => WordCache> = new Map(
 export function stemOf(word: string, name: StemmerName): string {
   // This stemmer is about as fast as the cache.
   if (name === "english") return porter2(word);
-  return CACHES.get(name)!().termOf(word, 0, word.length);
+  return CACHES.get(name)!().termOf(word, 0, word.length) ?? "";
 }

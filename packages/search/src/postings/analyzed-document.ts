@@ -11,6 +11,8 @@ export interface AnalyzedField {
   readonly name: string;
   /** As they occur. A term has at most 10,000 characters. */
   readonly terms: readonly string[];
+  /** The number that the analyzer gave with each term, or 0. They only make indexing faster. */
+  readonly numbers?: readonly number[] | undefined;
   /** Of each term. They never fall. A term at the position of the one before it does not add to the field's length. */
   readonly positions?: ArrayLike<number> | undefined;
   /** What a search gives back with a match, to sort or to count by. */

@@ -27,6 +27,10 @@ const DOCUMENTS_MAX = 1 << 23;
 /** The groups of the table before those of the fields. */
 const IDS = 0;
 const FIELDS = 1;
+/** The most slots of the entries that are known by number. They take 1 MiB. */
+const KNOWN_SLOTS_MAX = 1 << 16;
+/** The slots of each field begin at another offset, since fields have many words in common. */
+const GROUP_STRIDE = 40_503;
 
 interface Field {
   readonly group: number;
@@ -48,6 +52,8 @@ export class Inverter {
   readonly #prefixes = [ID_KEYS, FIELD_KEYS];
   /** Three numbers for each occurrence: its entry, `256 × ordinal + norm`, and its position. */
   #listed = new Int32Array(0);
+  /** A direct-mapped cache. Each slot has the number of a term, and its entry in one field. */
+  #known = new Float64Array(2);
   #count = 0;
   #size = 0;
   readonly #record = new ByteWriter();
@@ -127,6 +133,10 @@ export class Inverter {
   #makeRoom({ fields }: AnalyzedDocument): void {
     let count = this.#count + 1;
     for (const { terms } of fields) count += 1 + terms.length;
+    // Growing forgets the slots, so they grow in few steps.
+    let slots = this.#known.length / 2;
+    while (slots < Math.min(count, KNOWN_SLOTS_MAX)) slots *= 16;
+    if (2 * slots > this.#known.length) this.#known = new Float64Array(2 * slots);
     if (3 * count <= this.#listed.length) return;
     const grown = new Int32Array(Math.max(3 * count, 2 * this.#listed.length));
     grown.set(this.#listed);
@@ -164,15 +174,31 @@ export class Inverter {
     return field.group;
   }
 
-  #addTerms({ terms, positions }: AnalyzedField, group: number, code: number, from: number): void {
+  #addTerms(field: AnalyzedField, group: number, code: number, from: number): void {
+    const { terms, numbers, positions } = field;
     const to = Math.min(terms.length, from + OCCURRENCES_PER_LOOK);
     for (let at = from; at < to; at++) {
       this.#add(
-        this.#table.entryOf(group, terms[at]!),
+        this.#entryOf(group, terms[at]!, numbers === undefined ? 0 : numbers[at]!),
         code,
         positions === undefined ? 0 : positions[at]!,
       );
     }
+  }
+
+  /** Looks a term up only if its number is not known in this field. */
+  #entryOf(group: number, term: string, number: number): number {
+    const table = this.#table;
+    if (number === 0) return table.entryOf(group, term);
+    const known = this.#known;
+    // The numbers of terms are even, so halving them leaves no slot unused.
+    const slot = 2 * (((number >> 1) + Math.imul(group, GROUP_STRIDE)) & ((known.length >> 1) - 1));
+    const knownEntry = known[slot + 1]! | 0;
+    if (known[slot] === number && table.groupOf(knownEntry) === group) return knownEntry;
+    const entry = table.entryOf(group, term);
+    known[slot] = number;
+    known[slot + 1] = entry;
+    return entry;
   }
 
   #add(entry: number, code: number, position: number): void {

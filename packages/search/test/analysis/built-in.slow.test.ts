@@ -72,7 +72,7 @@ test("a stop word leaves a gap, and offsets point into the text", () => {
 
   const positions = builtIn("english").analyze(
     "Tales of 😀 cities and",
-    (...token) => void tokens.push(token),
+    (...token) => void tokens.push(token.slice(0, 5)),
   );
 
   expect(tokens).toEqual([

@@ -4,7 +4,7 @@ import { WordCache } from "../../src/analysis/word-cache.ts";
 test("the caches of all analyzers are bounded together, and the largest makes room", () => {
   const computed: string[] = [];
   const make = (): WordCache => new WordCache((word) => [word, void computed.push(word)]);
-  const ask = (cache: WordCache, word: string): string => cache.termOf(word, 0, word.length);
+  const ask = (cache: WordCache, word: string): string | undefined => cache.termOf(word, 0, word.length);
   const [quiet, first, second] = [make(), make(), make()];
   ask(quiet, "quiet");
 
@@ -14,4 +14,18 @@ test("the caches of all analyzers are bounded together, and the largest makes ro
 
   expect([ask(quiet, "quiet"), ask(first, "w0")]).toEqual(["quiet", "w0"]);
   expect(computed).toEqual(["w0"]);
+});
+
+test("a word keeps its number while it is cached, and no other word ever gets that number", () => {
+  const cache = new WordCache((word) => [word]);
+  const numberOf = (word: string): number => {
+    cache.termOf(word, 0, word.length);
+    return cache.number;
+  };
+  const first = numberOf("first");
+  expect([numberOf("first"), numberOf("long".repeat(10))]).toEqual([first, 0]);
+
+  const numbers = Array.from({ length: 130_000 }, (_, at) => numberOf(`w${at}`));
+
+  expect(new Set([first, ...numbers]).size).toBe(130_001);
 });

@@ -11,6 +11,7 @@ import {
 } from "@kvs/codec/internal";
 import { type Sliced } from "@kvs/env";
 import type { AnalyzedDocument, AnalyzedField, TokenSink } from "@kvs/search";
+import { unstemmedNumberOf } from "@kvs/search/internal";
 import { membersOf } from "../index-keys.ts";
 import {
   type Mapping,
@@ -30,7 +31,7 @@ export interface PathValues {
   readonly values: DocumentValue[];
 }
 
-/** The most text that is indexed of one document. Its terms take about 40 MB while they are packed. */
+/** The most text that is indexed of one document. Its terms take about 45 MB while they are packed. */
 const CHARACTERS_MAX: number = 4 << 20;
 /** A number, a date or an id counts as a word. */
 const VALUE_CHARACTERS = 8;
@@ -148,6 +149,9 @@ export class FieldBuilder {
   #positions!: number[];
   #unstemmed!: string[];
   #stopWords!: string[];
+  #termNumbers!: number[];
+  #unstemmedNumbers!: number[];
+  #stopWordNumbers!: number[];
   #firstPosition = 0;
   #fieldNumber = 0;
   /** The number of the last field that had each stop word. */
@@ -161,25 +165,34 @@ export class FieldBuilder {
     this.#positions = [];
     this.#unstemmed = [];
     this.#stopWords = [];
+    this.#termNumbers = [];
+    this.#unstemmedNumbers = [];
+    this.#stopWordNumbers = [];
     this.#firstPosition = 0;
     this.#fieldNumber++;
     if (this.#lastUses.size > STOP_WORDS_MAX) this.#lastUses.clear();
   }
 
   // oxlint-disable-next-line eslint/max-params -- those of a sink
-  readonly add: TokenSink = (term, position, _start, _end, unstemmed) => {
+  readonly add: TokenSink = (term, position, _start, _end, unstemmed, number = 0) => {
     if (this.#terms.length >= FIELD_TERMS_MAX) return;
     this.#terms.push(term);
+    this.#termNumbers.push(number);
     this.#positions.push(this.#firstPosition + position);
-    if (unstemmed !== undefined && this.#mapping.isStemmed) this.#unstemmed.push(unstemmed);
+    if (unstemmed === undefined || !this.#mapping.isStemmed) return;
+    this.#unstemmed.push(unstemmed);
+    this.#unstemmedNumbers.push(unstemmedNumberOf(number));
   };
 
-  readonly addStopWord: TokenSink = (word) => {
+  // oxlint-disable-next-line eslint/max-params -- those of a sink
+  readonly addStopWord: TokenSink = (word, _position, _start, _end, _unstemmed, number = 0) => {
     if (!storesStopWords(this.#mapping) || this.#stopWords.length >= STOP_WORDS_MAX) return;
     let use = this.#lastUses.get(word);
     if (use === undefined) this.#lastUses.set(word, (use = { fieldNumber: 0 }));
-    if (use.fieldNumber !== this.#fieldNumber) this.#stopWords.push(word);
+    if (use.fieldNumber === this.#fieldNumber) return;
     use.fieldNumber = this.#fieldNumber;
+    this.#stopWords.push(word);
+    this.#stopWordNumbers.push(number);
   };
 
   end(positions: number): void {
@@ -189,9 +202,9 @@ export class FieldBuilder {
   addTo(fields: AnalyzedField[], path: string): void {
     if (this.#firstPosition === 0) return; // no text was analyzed
     const names = this.#namesOf(path);
-    fields.push({ name: names.terms, terms: this.#terms, positions: this.#positions });
-    if (this.#unstemmed.length > 0) fields.push({ name: names.unstemmed, terms: this.#unstemmed });
-    if (this.#stopWords.length > 0) fields.push({ name: names.stopWords, terms: this.#stopWords });
+    fields.push({ name: names.terms, terms: this.#terms, numbers: this.#termNumbers, positions: this.#positions });
+    if (this.#unstemmed.length > 0) fields.push({ name: names.unstemmed, terms: this.#unstemmed, numbers: this.#unstemmedNumbers });
+    if (this.#stopWords.length > 0) fields.push({ name: names.stopWords, terms: this.#stopWords, numbers: this.#stopWordNumbers });
   }
 
   #namesOf(path: string): FieldNames {

@@ -39,7 +39,7 @@ export interface SearchIndex extends PackedIndex<AnalyzedDocument> {
 /** The terms of so much ordinary text take about 20 MB while they are packed. */
 const SLICE = { documents: 8192, bytes: 4 << 20 };
 /** About what a term with its position, and a field, take in memory. Frequent terms share their strings. */
-const TERM_BYTES = 32;
+const TERM_BYTES = 40;
 const FIELD_BYTES = 256;
 /** The index keeps no table of its fields, so only a query that lists them has to bound their number. */
 const FOUND_FIELDS_MAX = 20_000;
