@@ -6,13 +6,15 @@ import { UserProject } from "../src/user-project.ts";
 
 const DIST = "node_modules/kvsdb/dist";
 const SHORT_PROGRAM = `
-  const { KvsError, ObjectId, open } = await import("kvsdb");
+  const main = "kvsdb";
+  const layer = "kvsdb/env";
+  const { KvsError, ObjectId, open } = await import(main);
   const db = await open(":memory:");
   const people = db.collection("people");
   await people.insert({ _id: new ObjectId("0".repeat(24)), name: "Ada" });
   const [ada] = await people.find({}).toArray();
   const error = await people.insert(ada).catch((thrown) => thrown);
-  const errorClasses = [KvsError, require("kvsdb").KvsError, (await import("kvsdb/env")).KvsError];
+  const errorClasses = [KvsError, require(main).KvsError, (await import(layer)).KvsError];
   console.log(ada._id.constructor === ObjectId, errorClasses.every((each) => each === error.constructor));`;
 
 let project: UserProject;
@@ -58,7 +60,7 @@ test("a second start reuses the bytecode of the first, and all entry points have
 test("a regular expression and a stemmer load their libraries on demand", async () => {
   const printed = await run(`${SHORT_PROGRAM}
     await people.insert({ name: "Katzen" });
-    await people.createIndex({ name: "text" }, { language: "german" });
+    await people.createIndex({ name: "text" }, { default_language: "german" });
     for (const filter of [{ name: /^(?:a|d)+$/i }, { $text: { $search: "Katze" } }])
       console.log((await people.find({ filter }).toArray())[0].name);`);
 
