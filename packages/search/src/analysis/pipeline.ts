@@ -8,7 +8,12 @@
  * step from word to term, which a `WordCache` saves for all but the rare words.
  */
 import { type Sliced, atOnce } from "@kvs/env";
-import { type Analyzer, TERM_CHARACTERS_MAX, type TokenSink, unstemmedNumberOf } from "./analyzer.ts";
+import {
+  type Analyzer,
+  TERM_CHARACTERS_MAX,
+  type TokenSink,
+  unstemmedNumberOf,
+} from "./analyzer.ts";
 import { boundaryAt } from "./characters.ts";
 import { composed } from "./folding.ts";
 import type { WordCache } from "./word-cache.ts";

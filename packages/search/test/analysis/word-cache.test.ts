@@ -4,7 +4,8 @@ import { WordCache } from "../../src/analysis/word-cache.ts";
 test("the caches of all analyzers are bounded together, and the largest makes room", () => {
   const computed: string[] = [];
   const make = (): WordCache => new WordCache((word) => [word, void computed.push(word)]);
-  const ask = (cache: WordCache, word: string): string | undefined => cache.termOf(word, 0, word.length);
+  const ask = (cache: WordCache, word: string): string | undefined =>
+    cache.termOf(word, 0, word.length);
   const [quiet, first, second] = [make(), make(), make()];
   ask(quiet, "quiet");
 

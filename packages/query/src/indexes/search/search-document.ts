@@ -202,9 +202,24 @@ export class FieldBuilder {
   addTo(fields: AnalyzedField[], path: string): void {
     if (this.#firstPosition === 0) return; // no text was analyzed
     const names = this.#namesOf(path);
-    fields.push({ name: names.terms, terms: this.#terms, numbers: this.#termNumbers, positions: this.#positions });
-    if (this.#unstemmed.length > 0) fields.push({ name: names.unstemmed, terms: this.#unstemmed, numbers: this.#unstemmedNumbers });
-    if (this.#stopWords.length > 0) fields.push({ name: names.stopWords, terms: this.#stopWords, numbers: this.#stopWordNumbers });
+    fields.push({
+      name: names.terms,
+      terms: this.#terms,
+      numbers: this.#termNumbers,
+      positions: this.#positions,
+    });
+    if (this.#unstemmed.length > 0)
+      fields.push({
+        name: names.unstemmed,
+        terms: this.#unstemmed,
+        numbers: this.#unstemmedNumbers,
+      });
+    if (this.#stopWords.length > 0)
+      fields.push({
+        name: names.stopWords,
+        terms: this.#stopWords,
+        numbers: this.#stopWordNumbers,
+      });
   }
 
   #namesOf(path: string): FieldNames {
