@@ -150,7 +150,8 @@ class TreeCheck {
       if (next !== NO_PAGE)
         this.#find("next", id, `the page is the last of its level, but links to page ${next}`);
     }
-    await this.#checkOrphans();
+    // A damaged tree may have lost the list that tells which orphans are already freed.
+    if (this.#findings.length === 0) await this.#checkOrphans();
     for (const [id, { left }] of this.#sharedPages) {
       this.#find("value", id, `${left} value pieces in the page do not belong to any row`);
     }

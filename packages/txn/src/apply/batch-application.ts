@@ -18,6 +18,7 @@ import { BatchReader, CATALOG_TREE, MAIN_TREE, MUTATION_DELETE } from "../base/b
 import { spaceDroppedBy, spacesDroppedBy } from "../base/space-drop.ts";
 import type { CommitStream } from "./commit-stream.ts";
 import { type ActiveBatch, NO_START } from "../log/engine-record.ts";
+import { type DroppedSpaces } from "../trees/dropped-spaces.ts";
 import { type Forest, type TreeHandle } from "../trees/forest.ts";
 import { type MiniTransaction } from "../log/mini-transaction.ts";
 import { type MutationGuard } from "../log/mutation-guard.ts";
@@ -74,7 +75,7 @@ export class BatchApplication extends ManyFields {
     piece: undefined,
   };
   readonly #batch = new BatchReader();
-  readonly #puts = new ShortPuts();
+  readonly #puts: ShortPuts;
   /** The frame of the latest row's leaf, and the number of consecutive rows that went there. */
   #lastFrame = -1;
   #sameLeafRows = 0;
@@ -96,6 +97,7 @@ export class BatchApplication extends ManyFields {
     super();
     this.#deps = deps;
     this.#overflow = new OverflowWriter(deps.mini, deps.packing);
+    this.#puts = new ShortPuts(deps.forest.dropped);
   }
 
   /** Begins a batch. Its timestamp must be newer than that of every committed batch. */
@@ -188,11 +190,15 @@ export class BatchApplication extends ManyFields {
     for (const space of spacesDroppedBy(this.#batch.bytes)) dropped.add(space, this.#timestamp);
   }
 
-  /** Begins the next row and returns 0, or inserts several in bulk and returns how many. */
+  /** Begins the next row and returns 0, or inserts or discards some rows and returns how many. */
   #beginNext(batch: BatchReader): number {
     const count = this.#sameLeafRows >= SAME_LEAF_ROWS ? this.#insertBulk() : 0;
     if (count > 0) return count;
     batch.next();
+    if (this.#deps.forest.dropped.discards(batch)) {
+      this.#sameLeafRows = 0;
+      return 1;
+    }
     this.#beginRow(batch);
     return 0;
   }
@@ -345,7 +351,12 @@ function writeUndoKeys(writer: ByteWriter, row: BatchReader, count: number): voi
 class ShortPuts implements SortedRows {
   /** Not a base class, because a second object shape would slow down `next` for every batch. */
   readonly reader: BatchReader = new BatchReader();
+  readonly #dropped: DroppedSpaces;
   #tree = 0;
+
+  constructor(dropped: DroppedSpaces) {
+    this.#dropped = dropped;
+  }
 
   get bytes(): Uint8Array {
     return this.reader.bytes;
@@ -376,6 +387,7 @@ class ShortPuts implements SortedRows {
   next(): boolean {
     const row = this.reader;
     if (!row.next() || row.type === MUTATION_DELETE || row.tree !== this.#tree) return false;
+    if (this.#dropped.discards(row)) return false;
     return !isLongValue(row.keyTo - row.keyFrom, row.valueTo - row.valueFrom);
   }
 }

@@ -109,7 +109,7 @@ export class BatchRun {
     row.next();
     assert(row.remaining === 0, "each batch of a run has one row");
     const isLong = isLongValue(row.keyTo - row.keyFrom, row.valueTo - row.valueFrom);
-    if (isLong || row.tree === CATALOG_TREE) {
+    if (isLong || row.tree === CATALOG_TREE || forest.dropped.discards(row)) {
       this.#end = this.#next;
       return;
     }

@@ -13,12 +13,15 @@
  * 4. Each step of freeing leaves a valid tree without leaked pages (`PrefixRemoval`), and is never
  *    undone. The marker is removed after the last row, so a store that crashed starts over.
  * 5. Each store removes its marker itself, outside of any batch. Digests leave out the catalog tree.
- * 6. The caller never writes to a space again after its drop. Such a row would be lost or kept
- *    depending on how far a store has freed.
+ * 6. The caller never writes to a space again after its drop. Such a row would be kept only by a
+ *    store that has finished freeing. Until then it is discarded, because a row among the space's
+ *    orphan lists would make the store free pages twice.
  */
 import { compareBytes } from "@kvs/codec";
+import { type BatchReader, MAIN_TREE } from "../base/batch-format.ts";
 import { SPACE_PREFIX_BYTES, spaceEnd, spaceOfKey, spacePrefix } from "../base/space-drop.ts";
 import { type Timestamp } from "../base/timestamp.ts";
+import { prefixOf } from "../log/row-counts.ts";
 import { type ScanRange } from "./scan.ts";
 
 const LAST_SPACE = 0xffff_ffff;
@@ -53,6 +56,14 @@ export class DroppedSpaces {
   timestampOf(key: Uint8Array): Timestamp {
     if (key.length < SPACE_PREFIX_BYTES) return Infinity;
     return this.#timestamps.get(spaceOfKey(key)) ?? Infinity;
+  }
+
+  /** Rule 6. Whether the current mutation of a batch writes to a dropped space. */
+  discards(row: BatchReader): boolean {
+    if (this.#timestamps.size === 0 || row.tree !== MAIN_TREE) return false;
+    const { bytes, keyFrom, keyTo } = row;
+    const hasSpace = keyTo - keyFrom >= SPACE_PREFIX_BYTES;
+    return hasSpace && this.#timestamps.has(prefixOf(bytes, keyFrom, keyTo));
   }
 
   /**

@@ -6,7 +6,16 @@ import { expect, test } from "vitest";
 import { encodeBatch } from "../../src/base/batch-format.ts";
 import { dropSpace, spacePrefix } from "../../src/base/space-drop.ts";
 import { type Mutation, type ScanOptions, type Store } from "../../src/index.ts";
-import { bytes, codeIs, contentOf, newStorage, put, text, withStore } from "../fixture.ts";
+import {
+  bytes,
+  codeIs,
+  contentOf,
+  encodedAsIs,
+  newStorage,
+  put,
+  text,
+  withStore,
+} from "../fixture.ts";
 
 /** The prefix of the dropped space ends with ff, so the short key "abd" directly follows it. */
 const [BEFORE, DROPPED, AFTER] = [0x6162_63fe, 0x6162_63ff, 0x6162_6400];
@@ -53,6 +62,38 @@ async function untilFreed(store: Store, clock: Clock): Promise<void> {
   await sleep(clock, LOOK_MS);
   expect(await storedRows(store)).toBe(0);
 }
+
+test.each([false, true])(
+  "rows for a space that is not freed yet are discarded (replicated: %s)",
+  (isReplicated) =>
+    withStore(
+      newStorage(),
+      async (store) => {
+        const apply = async (...batches: Mutation[][]): Promise<void> => {
+          const log = batches.map((rows, at) => ({
+            batch: encodedAsIs(rows),
+            timestamp: store.publishedTs + 1 + at,
+          }));
+          if (!isReplicated) for (const { batch } of log) await store.propose(batch);
+          else
+            for (const { batch, timestamp } of log.slice(store.replicated.applyRun(log, 0)))
+              await store.replicated.apply(batch, timestamp);
+        };
+        const rowsIn = (space: number): Mutation[] =>
+          Array.from({ length: 40 }, (_, at) => put(keyIn(space, `${10 + at}`), "v"));
+        using _older = store.snapshot();
+        await apply([dropSpace(DROPPED)]);
+
+        await apply([...rowsIn(BEFORE), ...rowsIn(DROPPED), ...rowsIn(AFTER)]);
+        await apply(...rowsIn(DROPPED).map((row) => [row]));
+
+        expect(await storedRows(store)).toBe(0);
+        expect(Object.keys(await contentOf(store))).toHaveLength(80);
+        expect(await store.check()).toEqual([]);
+      },
+      { store: { isReplicated } },
+    ),
+);
 
 test("a dropped space is hidden from every later read, and an older snapshot keeps all of it", () =>
   withStore(newStorage(), async (store, { clock }) => {
