@@ -2,6 +2,7 @@ import { ManyFields, throwIfCanceled } from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
+  CURSOR_BATCH_BYTES,
   CURSOR_BATCH_MAX,
   type DataRequest,
   type FrameReader,
@@ -69,6 +70,8 @@ export class RemoteBatches<I> extends ManyFields implements Batches<I> {
   /** The number of batches in the latest step, and when that step was requested. */
   #stepBatches = 1;
   #stepMs = 0;
+  /** Whether the reader has asked for fewer bytes than a step may have. */
+  #wantsShortSteps = false;
   #failure: { readonly error: unknown } | undefined;
   #reading: Promise<void> | undefined;
   #isClosed = false;
@@ -82,7 +85,8 @@ export class RemoteBatches<I> extends ManyFields implements Batches<I> {
     this.#items = items;
   }
 
-  async next(itemsMax: number): Promise<Batch<I>> {
+  async next(itemsMax: number, bytesMax: number): Promise<Batch<I>> {
+    this.#wantsShortSteps = bytesMax < CURSOR_BATCH_BYTES;
     if (this.#channel === undefined) await this.#open(itemsMax);
     else if (this.#cursor !== 0 && (this.#prefetched.length === 0 || this.#isSlow))
       await this.#read(itemsMax);
@@ -152,7 +156,7 @@ export class RemoteBatches<I> extends ManyFields implements Batches<I> {
 
   async #readNext(itemsMax: number): Promise<void> {
     const { endsLongSteps, roundTripMs } = this.#channel!;
-    const mayGrow = endsLongSteps && this.isRepeatable && !this.#isSlow;
+    const mayGrow = endsLongSteps && this.isRepeatable && !this.#wantsShortSteps && !this.#isSlow;
     const batchesMax = mayGrow ? Math.max(1, Math.floor(roundTripMs)) : 1;
     this.#stepBatches = Math.min(2 * this.#stepBatches, batchesMax);
     this.#stepMs = this.#path.pinned.nowMs();
