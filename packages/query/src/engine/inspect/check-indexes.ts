@@ -19,6 +19,7 @@ import {
   keyOfRow,
   rowKey,
   rowRange,
+  sequenceOf,
   spaceOfRow,
   storedDocument,
 } from "../../rows/rows.ts";
@@ -29,7 +30,8 @@ import type { Index } from "../../indexes/index-kind.ts";
 import { type FoundFlags, IndexKeys, PAUSE } from "../../indexes/index-keys.ts";
 import { FIRST_ENTRY } from "../../indexes/index-rows.ts";
 import { indexedMembers, namesOf } from "../../indexes/indexed-members.ts";
-import { checkOrder } from "../../indexes/natural/check-order.ts";
+import { checkCappedState, checkOrder } from "../../indexes/natural/check-order.ts";
+import { type OrderIndex, orderEntry } from "../../indexes/natural/order-index.ts";
 import { checkSeries } from "../../indexes/series/check-series.ts";
 import { PackedSnapshot } from "../../indexes/packed/packed-snapshot.ts";
 import type { PackedIndex } from "../../indexes/packed/packed-view.ts";
@@ -173,7 +175,7 @@ async function checkCatalog(
 ): Promise<Answers["validate"]["indexes"]> {
   const indexes: Answers["validate"]["indexes"][number][] = [];
   const unpacked = ready.filter(({ packed }) => packed === undefined);
-  const implied = await impliedEntries(checked, space, unpacked).catch((error: unknown) => {
+  const implied = await impliedEntries(checked, space, unpacked, order).catch((error: unknown) => {
     if (!isUndecodable(error) && !isKvsError(error, "INDEX_BAD_DOCUMENT")) throw error;
     return undefined; // `firstProblem` meets the same error, unless it finds something before
   });
@@ -181,7 +183,7 @@ async function checkCatalog(
     const result = await checkIndex(checked, space, index, implied?.get(index));
     indexes.push({ name: index.name, ...result });
   }
-  const problem = order && (await checkOrder(checked.rows, space, order, { wait: checked.pause }));
+  const problem = order && (await orderProblem(checked, space, order, implied?.get(order)));
   if (problem !== undefined) indexes.push({ name: "$natural", entryCount: documentCount, problem });
   return indexes;
 }
@@ -280,13 +282,7 @@ async function checkIndex(
     const turns = { wait: checked.pause, shortDocument: checked.shortDocument };
     return new PackedSnapshot(checked.rows, space, index as PackedIndex, turns).check();
   }
-  const stored = new EntryDigest();
-  const row = new RowBytes();
-  const entries = rowRange(index.space, FIRST_ENTRY, undefined);
-  for await (const batch of checked.rows.scan(entries)) {
-    for (let at = 0; at < batch.count; at++) stored.add(batch.point(at, row));
-    await checked.pause();
-  }
+  const stored = await storedEntries(checked, index.space);
   const entryCount = stored.count;
   const problem =
     implied?.digest.equals(stored) === true
@@ -295,30 +291,63 @@ async function checkIndex(
   return { entryCount, problem };
 }
 
+async function orderProblem(
+  checked: CheckedRows,
+  space: number,
+  order: OrderIndex,
+  implied: ImpliedEntries | undefined,
+): Promise<string | undefined> {
+  const turns = { wait: checked.pause };
+  const isEqual = implied?.digest.equals(await storedEntries(checked, order.space)) === true;
+  const problem = isEqual ? undefined : await checkOrder(checked.rows, space, order, turns);
+  return problem ?? (order.cap && checkCappedState(checked.rows, space, order, turns));
+}
+
+async function storedEntries({ rows, pause }: CheckedRows, space: number): Promise<EntryDigest> {
+  const stored = new EntryDigest();
+  const row = new RowBytes();
+  for await (const batch of rows.scan(rowRange(space, FIRST_ENTRY, undefined))) {
+    for (let at = 0; at < batch.count; at++) stored.add(batch.point(at, row));
+    await pause();
+  }
+  return stored;
+}
+
 /** What the documents require of an index. */
 interface ImpliedEntries {
   readonly digest: EntryDigest;
   readonly flags: FoundFlags;
 }
 
-/** Reads a collection once for all these indexes. It decodes, so it also checks the writers' fast path. */
+/**
+ * Reads a collection once for all these indexes and its order of insertion. It decodes, so it also
+ * checks the writers' fast path.
+ */
 async function impliedEntries(
   { rows, pause }: CheckedRows,
   space: number,
   indexes: readonly Index[],
-): Promise<Map<Index, ImpliedEntries>> {
-  const implied = new Map<Index, ImpliedEntries>();
-  if (indexes.length === 0) return implied;
-  for (const index of indexes)
+  order: OrderIndex | undefined,
+): Promise<Map<Index | OrderIndex, ImpliedEntries>> {
+  const implied = new Map<Index | OrderIndex, ImpliedEntries>();
+  for (const index of order === undefined ? indexes : [...indexes, order])
     implied.set(index, { digest: new EntryDigest(), flags: { arrays: 0, isCut: false } });
+  if (implied.size === 0) return implied;
   const keys = new IndexKeys();
   const names = namesOf(indexes);
   for await (const batch of rows.scan(rowRange(space, undefined, undefined))) {
     for (let at = 0; at < batch.count; at++) {
       const row = batch.key(at);
+      const value = batch.value(at);
+      if (order !== undefined) {
+        const { digest } = implied.get(order)!;
+        digest.beginDocument();
+        digest.addOnce(orderEntry(order, sequenceOf(value), row));
+      }
       const idKey = keyOfRow(row);
-      const members = indexedMembers(storedDocument(row, batch.value(at)), names);
-      for (const [index, { digest, flags }] of implied) {
+      const members = indexedMembers(storedDocument(row, value), names);
+      for (const index of indexes) {
+        const { digest, flags } = implied.get(index)!;
         digest.beginDocument();
         for (const entry of keys.entries(index, members, idKey, flags)) {
           if (entry !== PAUSE) digest.addOnce(entry);

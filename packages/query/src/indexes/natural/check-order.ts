@@ -6,7 +6,11 @@ import { rowRange, sequenceOf, storedDocument } from "../../rows/rows.ts";
 import { cappedStateKey, decodeCappedState } from "./capped-state.ts";
 import { type OrderIndex, entriesAfter, orderEntry } from "./order-index.ts";
 
-/** Compares the order of insertion with the documents in `space`. @returns The end of a sentence, if they disagree. */
+/**
+ * Looks up the entry of each document in `space`.
+ *
+ * @returns The end of a sentence, if the order of insertion disagrees with the documents.
+ */
 export async function checkOrder(
   rows: Pick<RowView, "read" | "scan">,
   space: number,
@@ -29,11 +33,11 @@ export async function checkOrder(
     surplus += batch.count;
     await turns.wait();
   }
-  if (surplus > 0) return `has ${surplus} entries that do not belong to any document`;
-  return order.cap && checkState(rows, space, order, turns);
+  return surplus > 0 ? `has ${surplus} entries that do not belong to any document` : undefined;
 }
 
-async function checkState(
+/** As `checkOrder`, for the state row of a capped collection. */
+export async function checkCappedState(
   rows: Pick<RowView, "read" | "scan">,
   space: number,
   order: OrderIndex,

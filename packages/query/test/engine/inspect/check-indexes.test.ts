@@ -64,7 +64,8 @@ test("an index is reported whose entries have swapped their documents", () =>
   }));
 
 test("a check of sound indexes scans the collection once, and looks up only flags", () =>
-  withThings(newStorage(), async ({ things, store }) => {
+  withThings(newStorage(), async ({ database, things, store }) => {
+    await database.createCollection("things", { insertionOrder: true });
     await things.createIndex("n", { unique: true });
     await things.createIndex("tags");
     await things.createIndex({ text: "text" }, { partialFilter: { n: { $gt: 10 } } });
