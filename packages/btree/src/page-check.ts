@@ -124,6 +124,8 @@ function entryFault(page: PageView, slot: number): string | undefined {
 /** What is wrong with an entry's info and head, by themselves. */
 export function infoFault(info: number, head: number, isLeaf: boolean): string | undefined {
   if ((info & ~(isLeaf ? LEAF_INFO : INTERIOR_INFO)) !== 0) return `unknown flags in ${info}`;
+  if ((info & INFO_ORPHANS) !== 0 && (info & (INFO_TOMBSTONE | INFO_OVERFLOW)) !== 0)
+    return "it is an orphan list, but also a tombstone or a long value";
   const length = info & INFO_LENGTH_MASK;
   if (length >= HEAD_BYTES) return undefined;
   const padding = length === 0 ? head : (head << (8 * length)) >>> 0;

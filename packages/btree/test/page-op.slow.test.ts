@@ -173,7 +173,7 @@ test("an insert whose lengths, flags or head disagree is refused", () => {
   const CELL_LENGTH = 13;
   const VALUE_LENGTH = 22;
 
-  for (const info of [0x40, 0x80, 0x20]) expectRefused(page, changed(INFO + 1, info));
+  for (const info of [0x48, 0x50, 0x80, 0x20]) expectRefused(page, changed(INFO + 1, info));
   expectRefused(page, changed(INFO, 6));
   expectRefused(page, changed(INFO, 2));
   expectRefused(page, changed(INFO + 1, 0x07));
