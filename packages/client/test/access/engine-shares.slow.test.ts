@@ -18,7 +18,7 @@ function openSearch(db: Pick<ConnectedDatabase, "collection">): Promise<unknown>
 }
 
 /** Their analyzed forms take 1.1 MB. */
-const SHORT_LOGS = Array.from({ length: 1100 }, () => ({ text: "a ".repeat(16) }));
+const SHORT_LOGS = Array.from({ length: 1100 }, () => ({ text: "a ".repeat(13) }));
 
 test("the transaction of a single request uses the share of its tenant", () =>
   withAccess({ memory: new MemoryBudget(6 << 20) }, async (world) => {

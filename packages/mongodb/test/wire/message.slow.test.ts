@@ -233,7 +233,7 @@ test.each([
   { count: 64, isInPieces: true },
 ])("a batch of $count KiB is sent in pieces: $isInPieces", async ({ count, isInPieces }) => {
   const request = await read(message(0, PING));
-  const document = { text: "x".repeat(1004) };
+  const document = { text: "x".repeat(1005) };
   const found = Array.from({ length: count }, () => ({ data: encodeDocument(document) }));
   const batch = new FoundBatch(Infinity);
   while (batch.length < count)

@@ -135,7 +135,7 @@ test.each([1, 2, 3])(
         void things
           .update(2 + random.below(200), { at: { ...FIX, ...point(run % 90, 0) } })
           .catch(() => undefined);
-        await sleep(environment.clock, random.below(30));
+        await sleep(environment.clock, random.below(16));
       };
       await withProgram(storage, body, { seed });
       expect(run).toBeLessThan(200);
