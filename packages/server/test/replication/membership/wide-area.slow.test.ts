@@ -101,11 +101,11 @@ test("a node in another region joins, and gets megabytes of its snapshot in each
         await app.kv.put(`key ${at}`, environment.random.fill(new Uint8Array(110_000)));
 
       await join(world, "n2");
-      await until(() => network.bytesSent("n1", "n2") > 100_000);
+      await until(() => network.bytesSent("n1", "n2") > 2 << 20); // the window has opened
       const startMs = nowMs(world);
       await until(() => network.bytesSent("n1", "n2") > 8 << 20);
 
-      expect((nowMs(world) - startMs) / ROUND_TRIP_MS).toBeLessThan(6);
+      expect((nowMs(world) - startMs) / ROUND_TRIP_MS).toBeLessThan(3);
       await until(() => roleOf(world, "n1", "n2") === "voter");
       expect(await (await world.app("n2")).kv.get("key 0")).toEqual(await app.kv.get("key 0"));
     },
