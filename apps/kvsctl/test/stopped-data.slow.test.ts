@@ -1,9 +1,12 @@
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { encodeDocument } from "@kvs/codec";
+import { createNodeEnvironment } from "@kvs/node";
 import { PAGE_BYTES, PAGE_LEAF, PAGE_TYPE_OFFSET } from "@kvs/pager/internal";
 import { open } from "@kvs/query";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
+import { Store } from "@kvs/txn";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { contentsOf } from "./folder-contents.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
@@ -82,6 +85,28 @@ test("check names a damaged page, and fails", async () => {
   expect(JSON.parse(values[0]!)).toMatchObject({
     where: expect.stringContaining("page 4") as string,
   });
+});
+
+test("check names a document whose row records wrong lengths, and fails", async () => {
+  const [short, long] = ["x".repeat(30), "x".repeat(40)];
+  const database = await open(dataDir);
+  await database.collection("orders").insert({ _id: "a", one: [short], two: [long], n: 1 });
+  await database.close();
+  expect((await run("check")).exitCode).toBe(0);
+  const store = await Store.open(createNodeEnvironment(), { path: dataDir });
+  const swapped = encodeDocument({ one: [long], two: [short], n: 1 });
+  for await (const { key, value } of store.scan({ gte: Uint8Array.of(0, 0, 0, 16) })) {
+    const head = value.subarray(0, -swapped.length);
+    await store.batch([{ type: "put", key, value: Uint8Array.of(...head, ...swapped) }]);
+  }
+  await store.close();
+
+  const ending = await run("check");
+
+  expect(ending.exitCode).toBe(1);
+  expect(ending.stdout).toContain(
+    'document "a" of collection "orders" of database "default" records wrong lengths',
+  );
 });
 
 test("wal verify tells segments, records and the end of the log, and fails where it is damaged", async () => {

@@ -39,6 +39,7 @@ function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
     pick(random, [
       { $set: { a: value() } },
       { $inc: { b: 1 } },
+      { $push: { lines: value() } },
       { $set: { b: value() }, $inc: { c: 0.5 } },
     ]);
   const some = (): object[] => {
@@ -46,6 +47,7 @@ function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
     return Array.from({ length: 12 }, (_, at) => ({
       _id: first + at,
       n: first + at,
+      lines: [value(), "x".repeat(random.below(40))],
       a: value(),
       b: value(),
     }));

@@ -5,6 +5,7 @@ import { asChunked } from "./chunked-array.ts";
 import { adviceAgainst, fromBson, fromOtherContext } from "./class-instance.ts";
 import { codeUnitAt } from "./code-unit.ts";
 import { codecError } from "./codec-error.ts";
+import { type ContainerLengths } from "./container-lengths.ts";
 import { isDate } from "./date-value.ts";
 import {
   DOCUMENT_DEPTH_MAX,
@@ -18,7 +19,7 @@ import {
 import { writeExtension } from "./extension.ts";
 import { writeFloat64 } from "./float64.ts";
 import { ListedObject } from "./listed-object.ts";
-import { TIMESTAMP_TYPE, Token } from "./msgpack.ts";
+import { TIMESTAMP_TYPE, Token, isContainerToken } from "./msgpack.ts";
 import { TypedValue } from "./typed-value.ts";
 import { utf8Length } from "./utf8.ts";
 import {
@@ -84,6 +85,7 @@ export function encodeDocumentInto(
  * As `encodeDocumentInto` for a plain object, with one member left out. It spares a copy of the object without
  * that member.
  *
+ * @param lengths Receives the lengths of the top-level containers, if the result is true.
  * @returns False, with nothing written, if the object cannot be encoded: `encodeDocumentInto` then says why, and names
  *   the path.
  */
@@ -91,19 +93,24 @@ export function tryEncodeWithout(
   object: Readonly<Record<string, DocumentValue | undefined>>,
   without: string,
   writer: ByteWriter,
+  lengths?: ContainerLengths,
 ): boolean {
   const limits = { depthMax: DOCUMENT_DEPTH_MAX, maxBytes: DOCUMENT_MAX_BYTES, added: undefined };
   const encoder = new DocumentEncoder(writer, limits);
   const before = writer.claim(1);
   let count = 0;
+  let valueAt = before;
   try {
     // V8 reads the members of this loop by their position, and knows the answer of `hasOwnProperty`.
     for (const name in object) {
       if (name === without || !Object.prototype.hasOwnProperty.call(object, name)) continue;
       const value = object[name];
       if (value === undefined) continue;
-      count++;
+      // The previous value is measured only now, when it is known not to be the last.
+      if (count++ > 0 && isContainerToken(writer.buffer[valueAt]!))
+        lengths?.add(writer.position - valueAt);
       if (!tryWriteShortAscii(writer, name)) encoder.value(name, 1);
+      valueAt = writer.position;
       encoder.value(value, 1);
     }
   } catch {
@@ -113,14 +120,17 @@ export function tryEncodeWithout(
     writer.truncate(before);
     return false;
   }
-  if (count < 16) writer.buffer[before] = Token.MAP | count;
+  fillObjectHeader(writer, before, count);
+  return true;
+}
+
+/** Writes the header of the writer's last object, for which one byte was claimed at `at`. */
+function fillObjectHeader(writer: ByteWriter, at: number, count: number): void {
+  if (count < 16) writer.buffer[at] = Token.MAP | count;
   else {
     const end = writer.claim(2);
-    writer.buffer
-      .copyWithin(before + 3, before + 1, end)
-      .set([Token.MAP_16, count >>> 8, count], before);
+    writer.buffer.copyWithin(at + 3, at + 1, end).set([Token.MAP_16, count >>> 8, count], at);
   }
-  return true;
 }
 
 /** Writes a text of up to 31 ASCII characters, as most names and ids are. Of any other, nothing is written. */

@@ -1,5 +1,6 @@
 import { type Turns, assert } from "@kvs/env/internal";
 import { codecError, malformed, truncated } from "./codec-error.ts";
+import { type ContainerLengths } from "./container-lengths.ts";
 import {
   DOCUMENT_DEPTH_MAX,
   DOCUMENT_MAX_BYTES,
@@ -26,6 +27,11 @@ import { decodeUtf8, invalidUtf8, isUtf8 } from "./utf8.ts";
  */
 export function checkDocument(bytes: Uint8Array, limits?: DocumentLimits): void {
   new DocumentCheck(bytes, limits).run();
+}
+
+/** As `checkDocument`, and measures the document's top-level containers in the same walk. */
+export function checkMeasuring(bytes: Uint8Array, lengths: ContainerLengths | undefined): void {
+  new DocumentCheck(bytes, undefined, lengths).run();
 }
 
 /**
@@ -75,14 +81,14 @@ class DocumentCheck {
   readonly #scan: DocumentScan;
 
   /** @throws {KvsError} `CODEC_TOO_LARGE`. */
-  constructor(bytes: Uint8Array, limits: DocumentLimits = {}) {
+  constructor(bytes: Uint8Array, limits: DocumentLimits = {}, lengths?: ContainerLengths) {
     const { depthMax = DOCUMENT_DEPTH_MAX, maxBytes = DOCUMENT_MAX_BYTES } = limits;
     assert(depthMax >= 0 && depthMax <= NESTING_MAX, "the depth limit lies in [0, 1000]");
     if (bytes.length > maxBytes) {
       const message = `the document has ${bytes.length} bytes, which exceeds the limit of ${maxBytes} bytes`;
       throw codecError("CODEC_TOO_LARGE", message, { sizeBytes: bytes.length, maxBytes });
     }
-    this.#scan = new DocumentScan(bytes, depthMax);
+    this.#scan = new DocumentScan(bytes, depthMax, lengths);
   }
 
   /**
@@ -116,8 +122,12 @@ class DocumentScan {
   /** Of the innermost open container, if it is an object with many names. */
   #table: NameTable | undefined;
   readonly #outerTables: (NameTable | undefined)[] = [];
+  /** As in `checkMeasuring`, and where the open top-level container begins. */
+  readonly #lengths: ContainerLengths | undefined;
+  #containerAt = 0;
 
-  constructor(bytes: Uint8Array, depthMax: number) {
+  constructor(bytes: Uint8Array, depthMax: number, lengths: ContainerLengths | undefined) {
+    this.#lengths = lengths;
     this.#bytes = bytes;
     this.#depthMax = depthMax;
   }
@@ -167,6 +177,7 @@ class DocumentScan {
     const at = this.#position;
     const depth = this.#outer.length / 3;
     if (depth >= this.#depthMax) throw this.#tooDeep();
+    if (depth === 1) this.#containerAt = at;
     this.#skip(1 + WIDTH_OF[this.#bytes[at]!]!);
     const count = readLength(this.#bytes, at);
     const leastBytes = isObject ? count * 2 : count;
@@ -199,6 +210,8 @@ class DocumentScan {
     this.#namesFrom = this.#outer.pop()!;
     this.#isObject = this.#outer.pop() === 1;
     this.#left = this.#outer.pop()!;
+    if (this.#outer.length === 3 && this.#left > 0)
+      this.#lengths?.add(this.#position - this.#containerAt);
   }
 
   #name(): void {

@@ -16,6 +16,7 @@ export { compareStrings } from "./compare-strings.ts";
 export { concatBytes } from "./concat-bytes.ts";
 export { copyBytes, copyWords, wordsOf } from "./copy-bytes.ts";
 export { crc32Range } from "./crc32.ts";
+export { ContainerLengths } from "./container-lengths.ts";
 export { FIRST_FORMAT, newestFormat, BASELINE_FORMAT, FORMAT_25 } from "./data-format.ts";
 export { DATE_MAX_MS, isDate, isoOf, toDate } from "./date-value.ts";
 export { digestOf } from "./digest.ts";
@@ -39,7 +40,7 @@ export {
   takeMemberInTurns,
   writeWithoutMember,
 } from "./document-members.ts";
-export { checkDocumentInTurns, hasValuesAtMost } from "./document-scan.ts";
+export { checkDocumentInTurns, checkMeasuring, hasValuesAtMost } from "./document-scan.ts";
 export { DOCUMENT_DEPTH_MAX, DOCUMENT_MAX_BYTES } from "./document-value.ts";
 export { toExact, toPlain } from "./exact-value.ts";
 export { Type as ExtensionType } from "./extension.ts";
@@ -68,6 +69,7 @@ export {
   TIMESTAMP_TYPE,
   Token,
   WIDTH_OF,
+  isContainerToken,
   readLength,
   readUnsigned,
   tokenEnd,

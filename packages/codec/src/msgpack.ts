@@ -141,3 +141,8 @@ export function readUnsigned(bytes: Uint8Array, offset: number, width: number): 
   for (let at = offset + 1; at < offset + width; at++) value = value * 0x100 + bytes[at]!;
   return value;
 }
+
+/** Whether the token begins an object or an array. */
+export function isContainerToken(token: number): boolean {
+  return token >>> 5 === Token.MAP >>> 5 || token >>> 2 === Token.ARRAY_16 >>> 2;
+}

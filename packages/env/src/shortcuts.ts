@@ -41,6 +41,10 @@ export const SHORTCUTS = {
     savedPercent: 89,
     does: "tests a filter in _id order, and then reads only the matches in insertion order",
   },
+  "row-lengths": {
+    savedPercent: 70,
+    does: "stores the lengths of a document's objects and arrays, so that scans jump over them",
+  },
   "column-groups": { savedPercent: 95, does: "groups the points of a time series by column" },
   "equality-join": {
     savedPercent: 79,

@@ -2,6 +2,7 @@
 export * from "./index.ts";
 export { ChangeDescriber, type DescribedChange } from "./engine/inspect/change-describer.ts";
 export { checkIndexes, checkSomeIndexes, indexAdvice } from "./engine/inspect/check-indexes.ts";
+export { checkLengths } from "./engine/inspect/check-lengths.ts";
 export { DeletionNames, type WatchedKeys } from "./engine/inspect/deletion-names.ts";
 export { describePosition } from "./engine/inspect/describe-position.ts";
 export { KeyFollower } from "./engine/key-follower.ts";

@@ -94,6 +94,12 @@ export const BEST_CASES: Readonly<Record<keyof typeof SHORTCUTS, BestCase>> = {
     pairs: 21,
     prepare: onOrderedThings((things) => things.find({ filter: { n: 0 } }).toArray()),
   },
+  "row-lengths": {
+    does: "a count of 5,000 orders by a field that follows their 20 lines",
+    calls: 1,
+    pairs: 21,
+    prepare: countOrders,
+  },
   "column-groups": {
     does: "a $group of 20,000 points by minute",
     calls: 1,
@@ -244,6 +250,15 @@ function onOrderedThings(work: (things: Things) => Promise<unknown>): OfDatabase
 /** Each call builds another index, because removing the entries of the last one would take longer than the build. */
 function buildIndex(things: Things, n: number): Promise<string> {
   return things.createIndex({ kind: 1, text: 1, [`absent${n}`]: 1 });
+}
+
+async function countOrders(db: Database, sized: Sized): Promise<Work> {
+  const orders = db.collection("orders");
+  const lines = Array.from({ length: 20 }, (_, n) => ({ product: n, quantity: 1, price: 2.5 }));
+  await orders.insertMany(
+    Array.from({ length: sized(MANY / 4) }, (_, n) => ({ _id: idOf(n), lines, kind: n % 10 })),
+  );
+  return () => orders.count({ kind: 0 });
 }
 
 async function groupPoints(db: Database, sized: Sized): Promise<Work> {

@@ -411,7 +411,10 @@ class Writer {
     while (!this.#isStopping) {
       const at = this.written;
       await database.kv.put([this.#name, at], at);
-      await database.collection(this.#name).insert({ _id: `${at}`, at, long: "x".repeat(1100) });
+      // From format 25 on, the row has the length of `lines`, which a released leader cannot read.
+      const documents = database.collection(this.#name);
+      await documents.insert({ _id: `${at}`, lines: ["x".repeat(1100)], at });
+      expect(await documents.count({ at: { $gte: 0 } })).toBe(at + 1);
       await database.transaction(async (tx) => {
         const sum = (await tx.get<number>(`sum of ${this.#name}`)) ?? 0;
         await tx.put(`sum of ${this.#name}`, sum + 1);

@@ -7,6 +7,7 @@ const STATES = [
   CRASH_POINTS,
   CRASH_IMAGES,
   "answers checked",
+  "shortcut.row-lengths",
   "stores ten times their cache",
   "txn.batch-undone",
   "txn.checkpoint-flushed",

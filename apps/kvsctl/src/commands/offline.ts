@@ -1,5 +1,5 @@
 import { describePage } from "@kvs/btree/internal";
-import { type DataKeys, type Environment, readFullyAt } from "@kvs/env/internal";
+import { type DataKeys, type Environment, TurnBudget, readFullyAt } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import {
   PAGE_BYTES,
@@ -12,6 +12,7 @@ import {
   toPageId,
   verifyPages,
 } from "@kvs/pager/internal";
+import { checkLengths } from "@kvs/query/engine/internal";
 import { Store, recordKindName, storePaths } from "@kvs/txn/internal";
 import { type SegmentCheck, checkWal, dumpWal } from "@kvs/wal/internal";
 import { CommandFailure, type Invocation } from "../invocation.ts";
@@ -34,7 +35,7 @@ export async function check(invocation: Invocation, flags: OfflineFlags): Promis
 }
 
 /**
- * Looks at every byte of a stopped data directory: log, pages, trees. First the files as they are,
+ * Looks at every byte of a stopped data directory: log, pages, trees, rows. First the files as they are,
  * then, if those are whole, the store itself, which recovers it if it was not closed.
  */
 export async function findProblems(flags: OfflineFlags): Promise<Problem[]> {
@@ -190,6 +191,7 @@ async function checkStore(
     });
     try {
       const findings = await store.check();
+      if (findings.length === 0) return await checkRows(environment, store, options.path);
       return findings.map(({ tree, page, type, message }) => ({
         where: `tree ${tree === "" ? "-" : tree} page ${page}`,
         what: `${type}: ${message}`,
@@ -199,6 +201,20 @@ async function checkStore(
     }
   } catch (error) {
     return [{ where: options.path, what: textOf(error) }];
+  }
+}
+
+async function checkRows(
+  environment: Environment,
+  store: Store,
+  where: string,
+): Promise<Problem[]> {
+  const snapshot = store.snapshot();
+  try {
+    const found = await checkLengths({ store, snapshot, turns: TurnBudget.of(environment.clock) });
+    return found.map((what) => ({ where, what }));
+  } finally {
+    snapshot.close();
   }
 }
 

@@ -71,6 +71,8 @@ export interface EngineDependencies {
    * @throws {KvsError} `CLUSTER_VERSION` while a node is too old or does not respond; `NOT_LEADER`; errors of the disk.
    */
   readonly raiseFormat?: ((format: number) => Promise<void>) | undefined;
+  /** Returns a format that `raiseFormat` is known to have reached, without raising it or waiting. */
+  readonly enabledFormat?: (() => number) | undefined;
   /** For sorts that have no room in memory; without it they are refused. */
   readonly temporaryFile?: () => Promise<TemporaryFile>;
   checkpoint(): Promise<void>;
@@ -140,6 +142,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       log,
       changes,
       raiseFormat: deps.raiseFormat,
+      enabledFormat: deps.enabledFormat,
     };
     this.#rows = new RowStore({ ...rowParts, trace });
     this.#spaces = new SpaceList(this.#rows, deps.isReadOnly);

@@ -38,6 +38,7 @@ import { type DocumentSource, NO_ID_INDEX } from "../plans/collection-view.ts";
 import { checkedIdKey, duplicateId, idOf, versionMismatch } from "../rows/document-id.ts";
 import {
   type SplitDocument,
+  type RowTarget,
   documentRow,
   splitChecked,
   splitCheckedSoon,
@@ -288,14 +289,14 @@ export class DocumentRows {
         ? splitReplacementSoon(replacement.bytes, this.rows.budget)
         : splitChecked(encodeDocument(replacement as DocumentObject));
     if (!(splitting instanceof Promise))
-      return this.#writeOne(target, replacing(request, splitting, this.memory));
+      return this.#writeOne(target, replacing(request, splitting, this));
     splitting.catch(ignoreFailure); // the first try reports it, which may begin later
     const attempt = (hold: Hold): Promise<boolean> =>
       // The check of a long document takes several turns.
       this.#inPlace(hold, async () => {
         const document = await splitting;
         const long = { ...target, isLong: document.rest.length > LONG_BYTES };
-        const evaluate = replacing(request, document, this.memory);
+        const evaluate = replacing(request, document, this);
         const resolved = await this.resolver.resolve(collection, upsert);
         return (call) => this.#writeRow(resolved, long, evaluate, call);
       });
@@ -424,7 +425,7 @@ type RowEvaluator = (key: Uint8Array, before: Uint8Array | undefined) => readonl
 function replacing(
   { id, upsert = false }: UpdateRequest,
   { id: given, rest }: SplitDocument,
-  memory: ByteSlabs,
+  target: RowTarget,
 ): RowEvaluator {
   if (given !== undefined && compareValues(given, id) !== 0) {
     throw protocolError(
@@ -438,7 +439,7 @@ function replacing(
     // Equal numbers of different types are one id, and the document keeps its own.
     const kept =
       before === undefined || typeof id === "string" ? id : idOf(storedDocument(key, before));
-    return [{ type: "put", key, value: documentRow(version + 1, kept, rest, memory), before }];
+    return [{ type: "put", key, value: documentRow(version + 1, kept, rest, target), before }];
   };
 }
 

@@ -70,7 +70,7 @@ export class DocumentInsertion {
     const isMuch = request.documents.length > AT_ONCE_DOCUMENTS_MAX || bytes > AT_ONCE_BYTES_MAX;
     this.#mayPause = this.#areEncoded && isMuch;
     this.#encoder = documents.catalogs.scratch.borrowEncoder();
-    this.#insertion = new Insertion(this.#encoder, documents.rows.uuids, request.ids);
+    this.#insertion = new Insertion(this.#encoder, documents.rows, request.ids);
     this.#keys = new NewKeys(this.#encoder);
     this.#encoder.reserve(bytes);
   }
@@ -211,7 +211,7 @@ export class DocumentInsertion {
   }
 }
 
-/** What the rows of the encoded documents take at most. */
+/** The room to reserve for the rows of the encoded documents. */
 function rowBytesOf(documents: readonly (object | Encoded)[]): number {
   let bytes = 0;
   for (const document of documents)

@@ -25,7 +25,7 @@ import {
   versionMismatch,
 } from "../rows/document-id.ts";
 import { documentRow, nextRow, splitCheckedSoon, wholeOfStored } from "../rows/document-input.ts";
-import { decodeDocumentRow, storedDocument } from "../rows/rows.ts";
+import { decodeDocumentRow, lengthsIn, storedDocument } from "../rows/rows.ts";
 import { type DocumentChange } from "../rows/write-parts.ts";
 import type { StoredCollection } from "./collection-resolver.ts";
 import type { DocumentRows } from "./document-rows.ts";
@@ -259,8 +259,11 @@ export class ModifyRows implements Modifier {
       }
       if (update === undefined) return { type: "delete", key, before };
       const whole = wholeOfStored(storedDocument(key, before));
-      return andThen(update.apply(whole, this.#call.updateContext()), (updated) => {
-        const value = updated && nextRow(row, updated, documents.memory);
+      const applying = update.apply(whole, this.#call.updateContext());
+      const { hasKeptContainers } = update;
+      return andThen(applying, (updated) => {
+        const lengths = hasKeptContainers === true ? lengthsIn(before, row) : undefined;
+        const value = updated && nextRow(row, updated, documents, lengths);
         return value && { type: "put", key, value, before, note: update.note };
       });
     });
@@ -302,9 +305,9 @@ export class ModifyRows implements Modifier {
 
   /** @param bytes A document with its `_id`. */
   #rowOf(version: number, bytes: Uint8Array): Soon<Uint8Array> {
-    const { rows, memory } = this.#call.documents;
-    return andThen(splitCheckedSoon(bytes, rows.budget), ({ id, rest }) =>
-      documentRow(version, id!, rest, memory),
+    const { documents } = this.#call;
+    return andThen(splitCheckedSoon(bytes, documents.rows.budget), ({ id, rest }) =>
+      documentRow(version, id!, rest, documents),
     );
   }
 

@@ -405,7 +405,10 @@ export class QueryExecution extends ManyFields implements Turns {
       return count;
     };
     return {
-      take: feed && ((bytes, from, to) => feed(bytes, from, to) && counted(1) > 0),
+      take:
+        feed &&
+        // oxlint-disable-next-line eslint/max-params -- an object would be made for each scanned row
+        ((bytes, from, to, _, lengthsAt) => feed(bytes, from, to, lengthsAt) && counted(1) > 0),
       paths: documents?.paths ?? [],
       onlyDrops,
       takeColumns: takeColumns && ((bucket, indexes) => counted(takeColumns(bucket, indexes))),

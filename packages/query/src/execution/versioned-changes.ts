@@ -7,7 +7,7 @@ import {
   writeVarint,
 } from "@kvs/codec/internal";
 import { type Soon } from "@kvs/env";
-import { documentStart } from "../rows/rows.ts";
+import { documentStart, versionStart } from "../rows/rows.ts";
 import type { DocumentChange } from "../rows/write-parts.ts";
 import type { CollectionRows } from "./mutations-for.ts";
 
@@ -81,22 +81,14 @@ export class InsertedRow {
   }
 }
 
-/** The offset of the version in a document's row. It is the last varint before the document. */
-function versionOffset(row: Uint8Array): number {
-  let offset = documentStart(row, 0) - 1;
-  while (offset > 1 && row[offset - 1]! >= 0x80) offset--;
-  return offset;
-}
-
 /** The version in a document's row. A row of unknown form counts as 0, so that it can be deleted. */
 function versionIn(row: Uint8Array): number {
-  const offset = versionOffset(row);
-  return offset < 0 ? 0 : readVarint(row, offset);
+  return documentStart(row) < 0 ? 0 : readVarint(row, versionStart(row, 0));
 }
 
 /** A copy of a new document's row, whose version is 1, with another version. */
 function withVersion(row: Uint8Array, version: number, memory: ByteSlabs): Uint8Array {
-  const offset = versionOffset(row);
+  const offset = versionStart(row, 0);
   const copy = memory.take(row.length - 1 + varintLength(version));
   copyBytes(copy, 0, row, 0, offset);
   copyBytes(copy, writeVarint(copy, offset, version), row, offset + 1, row.length - offset - 1);

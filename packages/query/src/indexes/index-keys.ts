@@ -96,7 +96,7 @@ export function tryWriteEntry(
   const { value, valueFrom, valueTo } = row;
   if (index.writeFields === undefined || valueTo - valueFrom > SHORT_DOCUMENT_BYTES)
     return undefined;
-  const from = documentStart(value, valueFrom);
+  const from = documentStart(value, valueFrom, valueTo);
   if (from < 0 || from >= valueTo) return undefined;
   const start = writer.position;
   writer.u32be(index.space);

@@ -79,7 +79,7 @@ export class InPageResults {
   }
 
   #keepsLookedUp(bytes: Uint8Array, row: number, to: number): boolean {
-    const from = documentStart(bytes, row);
+    const from = documentStart(bytes, row, to);
     if (from < 0 || from >= to) return true;
     const answer = this.#owner.test(bytes, from, to);
     const id = answer === YES && hasIdInKey(bytes, row) ? idInKey(this.#key) : undefined;

@@ -8,7 +8,7 @@ import {
 } from "@kvs/codec/internal";
 import { type ScanRange } from "@kvs/txn";
 import { contentAt, countAt } from "../language/stored/encoded-values.ts";
-import { documentStart } from "../rows/rows.ts";
+import { copyDocumentHead, documentStart } from "../rows/rows.ts";
 
 type LongRow = Parameters<NonNullable<ScanRange["keepsParts"]>>[0];
 
@@ -52,9 +52,10 @@ export class MemberExcerpt {
     this.readBytes = 0;
     this.#windowFrom = 0;
     this.#windowTo = 0;
-    const start = this.#view(row, 0, 1) ? documentStart(window, 0) : FAILED;
+    const start = this.#view(row, 0, 1) ? documentStart(window, 0, row.length) : FAILED;
     if (start < 0) return false;
-    writer.bytesOf(window, 0, start);
+    copyDocumentHead(writer, window);
+    const header = writer.position;
     writer.bytes(EMPTY);
     let at = contentAt(window, start);
     let found = 0;
@@ -70,7 +71,7 @@ export class MemberExcerpt {
       if (isWanted) found++;
       at = end;
     }
-    rewriteCount(writer, start, found);
+    rewriteCount(writer, header, found);
     return true;
   }
 

@@ -3,7 +3,7 @@ import { ManyFields, type Soon } from "@kvs/env";
 import type { Bucket } from "@kvs/series";
 import { type Entry, type ScanRange } from "@kvs/txn";
 import type { CollectionView } from "./collection-view.ts";
-import { documentStart, keyOfRow, sequenceOf, storedDocument } from "../rows/rows.ts";
+import { documentStart, keyOfRow, lengthsStart, sequenceOf, storedDocument } from "../rows/rows.ts";
 import { idKeyOfEntry, orderedPrefixOf, rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { queryError } from "../language/query-error.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
@@ -61,6 +61,16 @@ export interface Examined {
   documentsExamined: number;
 }
 
+/** `lengthsAt` is explained in encoded-values.ts. */
+// oxlint-disable-next-line eslint/max-params -- an object would be made for each scanned row
+type Take = (
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  position?: number,
+  lengthsAt?: number,
+) => boolean;
+
 /** Is offered matches while they are read. What it does not take comes in a step. */
 export interface Sink {
   /**
@@ -68,9 +78,7 @@ export interface Sink {
    * It keeps no reference to the bytes. Absent in a sink that takes only columns.
    * It gets the document's position only from a plan that `readsPositions`.
    */
-  readonly take?:
-    | ((bytes: Uint8Array, from: number, to: number, position?: number) => boolean)
-    | undefined;
+  readonly take?: Take | undefined;
   /** All that `take` reads. The document that it is given may have only the top-level members of these paths. */
   readonly paths: Paths;
   /** True if it takes only documents that change no result. It is then offered documents ahead of earlier matches too. */
@@ -459,13 +467,17 @@ export class PlanReader extends ManyFields {
     if (test === undefined && (!isExact || take === undefined)) return undefined;
     const keepsOrder = take !== undefined && sink!.onlyDrops !== true;
     const returnRowsMax = keepsOrder ? takenRows : RETURN_ROWS;
+    const jumps = view.rows.shortcuts["row-lengths"];
     const isDone = (bytes: Uint8Array, row: number, from: number, to: number): boolean => {
-      const answer = test === undefined ? YES : test(bytes, from, to);
+      const lengthsAt = jumps.isOn ? lengthsStart(bytes, row) : from;
+      if (lengthsAt < from) jumps.noteTaken();
+      const answer = test === undefined ? YES : test(bytes, from, to, lengthsAt);
       if (answer !== YES) return answer === NO;
       if (counts) this.counted++;
       if (counts || take === undefined) return counts;
       if (keepsOrder && this.#rowsUnderWay > 0) return false;
-      return take(bytes, from, to, readsPositions === true ? sequenceOf(bytes, row) : undefined);
+      const position = readsPositions === true ? sequenceOf(bytes, row) : undefined;
+      return take(bytes, from, to, position, lengthsAt);
     };
     let rows = 0;
     let returnRows = needsSlot === true ? RETURN_ROWS : returnRowsMax;
@@ -479,7 +491,7 @@ export class PlanReader extends ManyFields {
       }
       const isLeft =
         from === to || rows === 0 || examined.documentsExamined >= this.#pauseAtDocuments;
-      const start = isLeft ? -1 : documentStart(bytes, from);
+      const start = isLeft ? -1 : documentStart(bytes, from, to);
       const isKept = start < 0 || !isDone(bytes, from, start, to);
       if (isKept) this.#rowsUnderWay++;
       else examined.documentsExamined++;

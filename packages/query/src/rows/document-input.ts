@@ -2,6 +2,7 @@
 import {
   ByteSlabs,
   ByteWriter,
+  ContainerLengths,
   type DocumentObject,
   type DocumentValue,
   MemberNames,
@@ -12,11 +13,13 @@ import {
   checkDocument,
   checkDocumentInTurns,
   checkDocumentSoon,
+  checkMeasuring,
   copyBytes,
   encodeDocument,
   encodeDocumentInto,
   encodeUtf8,
   hasBytesAt,
+  isContainerToken,
   isEncodedObject,
   isShortDocument,
   prependMember,
@@ -39,9 +42,10 @@ import {
   protocolError,
 } from "@kvs/protocol/internal";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
-import { type DocumentRow, encodeDocumentRow, writeDocumentHead } from "./rows.ts";
+import { MEASURED_BYTES_MAX, measureContainers } from "./container-lengths.ts";
+import { type DocumentRow, insertLengths, writeDocumentHead } from "./rows.ts";
 
-/** What a row takes at most besides its document. */
+/** What a row takes at most besides its document, unless it records more than six lengths. */
 export const ROW_HEAD_BYTES = 16;
 /** A longer `_id` is not decoded, because it could take all memory. No key would hold it either. */
 const ID_BYTES_MAX: number = 32 << 10;
@@ -55,16 +59,28 @@ export interface SplitDocument {
   readonly rest: Uint8Array;
 }
 
+/** Where new rows lie, and which form they may have. */
+export interface RowTarget {
+  readonly memory: ByteSlabs;
+  readonly rows: { readonly mayRecordLengths: boolean };
+}
+
 /** The row of a document. @param rest Encoded, without `_id`. */
 export function documentRow(
   version: number,
   id: DocumentValue,
   rest: Uint8Array,
-  memory: ByteSlabs,
+  target: RowTarget,
 ): Uint8Array {
-  if (isDocumentId(id)) return encodeDocumentRow({ version, data: rest, hasId: false }, memory);
+  if (isDocumentId(id)) {
+    head.reset();
+    writeDocumentHead(head, version);
+    return rowBehindHead(rest, 0, target);
+  }
   const writer = new ByteWriter({ initialBytes: ROW_HEAD_BYTES + rest.length + 64 });
-  writeRow(writer, version, id, rest);
+  const start = writeRow(writer, version, id, rest);
+  if (target.rows.mayRecordLengths && rest.length <= MEASURED_BYTES_MAX)
+    insertLengths(writer, 0, measureContainers(writer.buffer, start));
   return writer.take();
 }
 
@@ -72,8 +88,14 @@ export function documentRow(
  * The row that follows `old`, with one copy of the document's bytes.
  *
  * @param whole A valid encoded document whose first member is an `_id` equal to that of the old row.
+ * @param lengths Those of its containers, if they are known.
  */
-export function nextRow(old: DocumentRow, whole: Uint8Array, memory: ByteSlabs): Uint8Array {
+export function nextRow(
+  old: DocumentRow,
+  whole: Uint8Array,
+  target: RowTarget,
+  lengths?: ContainerLengths,
+): Uint8Array {
   const idFrom = tokenEnd(whole, tokenEnd(whole, 0));
   assert(
     hasBytesAt(whole, idFrom - ID_NAME.length, ID_NAME),
@@ -81,11 +103,23 @@ export function nextRow(old: DocumentRow, whole: Uint8Array, memory: ByteSlabs):
   );
   head.reset();
   writeDocumentHead(head, old.version + 1, old.hasId);
-  if (old.hasId) return behindHead(whole, 0, memory);
+  if (old.hasId) return rowBehindHead(whole, 0, target, lengths);
   const header = head.position;
   head.u8(Token.MAP);
   rewriteCount(head, header, readLength(whole, 0) - 1);
-  return behindHead(whole, tokenEnd(whole, idFrom), memory);
+  return rowBehindHead(whole, tokenEnd(whole, idFrom), target, lengths);
+}
+
+/** As `behindHead`, where `head` begins a row. No container may lie before `from`. */
+function rowBehindHead(
+  document: Uint8Array,
+  from: number,
+  target: RowTarget,
+  lengths?: ContainerLengths,
+): Uint8Array {
+  if (target.rows.mayRecordLengths && document.length <= MEASURED_BYTES_MAX)
+    insertLengths(head, 0, lengths ?? measureContainers(document, 0), document.length - from);
+  return behindHead(document, from, target.memory);
 }
 
 /** As `wholeBytes`, for a result that is soon dropped. Memory of its own would cost as much as a small update. */
@@ -111,11 +145,19 @@ const EMPTY_OBJECT = encodeDocument({});
 const head = new ByteWriter();
 const wholes = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
 
-function writeRow(writer: ByteWriter, version: number, id: DocumentValue, rest: Uint8Array): void {
+/** @returns The offset of the document. */
+function writeRow(
+  writer: ByteWriter,
+  version: number,
+  id: DocumentValue,
+  rest: Uint8Array,
+): number {
   const isText = isDocumentId(id);
   writeDocumentHead(writer, version, !isText);
+  const start = writer.position;
   if (isText) writer.bytes(rest);
   else prependMember(writer, "_id", id, rest);
+  return start;
 }
 
 /** New documents on their way in. All rows share one piece of memory: less to collect. */
@@ -128,11 +170,18 @@ export class Insertion {
   readonly #uuids: UuidSource;
   readonly #ends: number[] = [];
   readonly #given: InsertRequest["ids"];
+  /** Absent if the rows may have no lengths. */
+  readonly #lengths: ContainerLengths | undefined;
 
   /** @param given Ids for documents that have none, in their places. */
-  constructor(writer: ByteWriter, uuids: UuidSource, given: InsertRequest["ids"]) {
+  constructor(
+    writer: ByteWriter,
+    rows: RowTarget["rows"] & { readonly uuids: UuidSource },
+    given: InsertRequest["ids"],
+  ) {
     this.#writer = writer;
-    this.#uuids = uuids;
+    this.#uuids = rows.uuids;
+    this.#lengths = rows.mayRecordLengths ? new ContainerLengths() : undefined;
     this.#given = given;
     writer.reset();
   }
@@ -143,9 +192,13 @@ export class Insertion {
       Object.getPrototypeOf(document) === Object.prototype &&
       (id === undefined || isDocumentId(id));
     if (!isUsual) return this.addEncoded(encodeDocument(document as DocumentObject));
-    writeDocumentHead(this.#writer, 1);
-    if (!tryEncodeWithout(document as DocumentObject, "_id", this.#writer))
-      encodeDocumentInto(withoutId(document), this.#writer);
+    const writer = this.#writer;
+    const from = writer.position;
+    const lengths = this.#lengths?.reset();
+    writeDocumentHead(writer, 1);
+    if (!tryEncodeWithout(document as DocumentObject, "_id", writer, lengths))
+      encodeDocumentInto(withoutId(document), writer);
+    else if (lengths !== undefined) insertLengths(writer, from, lengths);
     return this.#end(id);
   }
 
@@ -156,12 +209,16 @@ export class Insertion {
     writeDocumentHead(writer, 1);
     const restFrom = writer.position;
     const flat = tryWriteFlatWithout(writer, bytes, "_id");
+    let lengths = bytes.length <= MEASURED_BYTES_MAX ? this.#lengths?.reset() : undefined;
     if (flat === undefined) {
-      checkDocument(bytes);
+      checkMeasuring(bytes, lengths);
       requireObject(bytes);
     }
     const text = flat === undefined ? writeWithoutMember(writer, bytes, ID) : flat.text;
-    if (text === undefined || isDocumentId(text)) return this.#end(text);
+    if (text === undefined || isDocumentId(text)) {
+      if (lengths !== undefined) insertLengths(writer, from, lengths);
+      return this.#end(text);
+    }
     const walk = new MemberWalk(bytes, ID);
     walk.find();
     const id = idAt(walk);
@@ -169,7 +226,11 @@ export class Insertion {
     rest.reset();
     rest.bytes(writer.view(restFrom));
     writer.truncate(from);
-    writeRow(writer, 1, id, rest.view());
+    const start = writeRow(writer, 1, id, rest.view());
+    // The `_id` has moved to the front, which changes the order of the containers if it is one.
+    if (lengths !== undefined && isContainerToken(bytes[walk.from]!))
+      lengths = measureContainers(writer.buffer, start);
+    if (lengths !== undefined) insertLengths(writer, from, lengths);
     return this.#end(id);
   }
 

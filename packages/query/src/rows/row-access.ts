@@ -51,6 +51,8 @@ interface CommonAccess {
   readonly slowQueries: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;
   readonly thresholds: Thresholds;
+  /** Whether new rows may have the lengths of their containers, which release 0.2.0 cannot read. */
+  readonly mayRecordLengths: boolean;
   /** The newest timestamp that its reads see. */
   readonly publishedTs: Timestamp;
   /** Milliseconds since 1970, from which times to live are counted. */

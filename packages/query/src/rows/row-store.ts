@@ -94,6 +94,8 @@ export interface RowStoreDependencies {
   readonly changes?: ChangeStage;
   /** As `EngineDependencies.raiseFormat`. */
   readonly raiseFormat?: ((format: number) => Promise<void>) | undefined;
+  /** As `EngineDependencies.enabledFormat`. */
+  readonly enabledFormat?: (() => number) | undefined;
 }
 
 /**
@@ -125,6 +127,7 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly #log: RowStoreDependencies["log"];
   readonly #changes: ChangeStage | undefined;
   readonly #raiseFormat: RowStoreDependencies["raiseFormat"];
+  readonly #enabledFormat: RowStoreDependencies["enabledFormat"];
   #openWalks = 0;
 
   constructor(deps: RowStoreDependencies) {
@@ -148,6 +151,7 @@ export class RowStore extends ManyFields implements StoreAccess {
     this.#log = deps.log;
     this.#changes = deps.changes;
     this.#raiseFormat = deps.raiseFormat;
+    this.#enabledFormat = deps.enabledFormat;
   }
 
   /** The newest timestamp that readers see. */
@@ -158,6 +162,10 @@ export class RowStore extends ManyFields implements StoreAccess {
   /** The data format of this copy of the store. Reading it raises nothing. */
   get format(): number {
     return this.#rows.format ?? 0;
+  }
+
+  get mayRecordLengths(): boolean {
+    return this.shortcuts["row-lengths"].isOn && (this.#enabledFormat?.() ?? 0) >= FORMAT_25;
   }
 
   /** Walks that have begun and not ended. */

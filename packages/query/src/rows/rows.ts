@@ -2,16 +2,25 @@ import {
   ByteReader,
   type ByteSlabs,
   ByteWriter,
+  type ContainerLengths,
   compareBytes,
   decodeKey,
   readVarint,
   varintLength,
   writeVarint,
 } from "@kvs/codec/internal";
-import { KvsError } from "@kvs/env";
+import { KvsError, assert } from "@kvs/env/internal";
 import { KEY_BYTES_MAX, onePut } from "@kvs/txn/internal";
 import { type QueryErrorCode } from "../language/query-error.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
+import {
+  LENGTHS_HEAD_BYTES,
+  areTrueLengths,
+  decodeLengths,
+  encodeLengths,
+  encodedLengthsBytes,
+  lengthsEnd,
+} from "./container-lengths.ts";
 
 /**
  * How databases lie in a store: one tree, whose keys begin with the number of a *space*.
@@ -32,6 +41,7 @@ import type { StoredDocument } from "../language/sort/sorted-runs.ts";
  *   a document  0 (1) version (varint) document, without its `_id`, which is the key: a text
  *               1 (1) version (varint) document, whose first member is its `_id`
  *               2 or 3 (1) sequence number (varint), then as after 0 or 1: in a collection with insertion order
+ *               4 to 7 (1) as 0 to 3, with lengths directly before the document: see container-lengths.ts
  *
  * Documents and keys are those of `@kvs/codec`. Format: docs/formats/database.md.
  */
@@ -51,7 +61,9 @@ const FLAG_EXPIRES = 1;
 /** The bits of the first byte of a document's row. */
 const FORM_WITH_ID = 1;
 const FORM_NUMBERED = 2;
-const FORM_MAX = 3;
+/** Needs `FORMAT_25`. */
+const FORM_WITH_LENGTHS = 4;
+const FORM_MAX = 7;
 /** Half of the longest value of the store. */
 const PART_BYTES: number = 8 << 20;
 
@@ -170,32 +182,24 @@ export interface DocumentRow {
   readonly hasId: boolean;
 }
 
-/** @param memory Where the row is to lie. */
-export function encodeDocumentRow(
-  { version, data, hasId }: DocumentRow,
-  memory: ByteSlabs,
-): Uint8Array {
-  const row = memory.take(1 + varintLength(version) + data.length);
-  row[0] = hasId ? FORM_WITH_ID : 0;
-  row.set(data, writeVarint(row, 1, version));
-  return row;
-}
-
 /** @throws {KvsError} `QUERY_DAMAGED_ROW`. */
 export function decodeDocumentRow(row: Uint8Array): DocumentRow {
   return guarded(() => {
     const reader = new ByteReader(row);
     const form = reader.u8();
     if (form > FORM_MAX) throw damagedRow();
-    if (form >= FORM_NUMBERED) reader.varint();
+    if ((form & FORM_NUMBERED) !== 0) reader.varint();
     const version = reader.varint();
-    return { version, data: row.subarray(reader.position), hasId: (form & FORM_WITH_ID) !== 0 };
+    const { position } = reader;
+    const start = form < FORM_WITH_LENGTHS ? position : lengthsEnd(row, position, row.length);
+    if (start < 0) throw damagedRow();
+    return { version, data: row.subarray(start), hasId: (form & FORM_WITH_ID) !== 0 };
   });
 }
 
 /** The document in a row. @throws {KvsError} `QUERY_DAMAGED_ROW`. */
 export function storedDocument(key: Uint8Array, row: Uint8Array): StoredDocument {
-  const start = documentStart(row, 0);
+  const start = documentStart(row);
   if (start < 0 || start >= row.length) throw damagedRow();
   return { id: hasIdInKey(row, 0) ? idInKey(key) : undefined, data: row.subarray(start) };
 }
@@ -209,20 +213,85 @@ export function idInKey(key: Uint8Array): string {
   return decodeKey(key, SPACE_BYTES, key.length) as string;
 }
 
-/** Where the document begins in the row at `from`; -1 if the row is of no known form. */
-export function documentStart(bytes: Uint8Array, from: number): number {
+/**
+ * Where the document begins in the row in [from, to); -1 if the row is of no known form, or its
+ * lengths are damaged.
+ */
+export function documentStart(bytes: Uint8Array, from = 0, to: number = bytes.length): number {
+  const form = bytes[from]!;
+  if (form > FORM_MAX) return -1;
+  const end = versionEnd(bytes, from);
+  return form < FORM_WITH_LENGTHS ? end : lengthsEnd(bytes, end, to);
+}
+
+/** Where the lengths of containers begin in the row at `from`, or else where its document does. */
+export function lengthsStart(bytes: Uint8Array, from: number): number {
+  return versionEnd(bytes, from) + (bytes[from]! < FORM_WITH_LENGTHS ? 0 : LENGTHS_HEAD_BYTES);
+}
+
+/** Where the version begins in the document's row at `from`. */
+export function versionStart(bytes: Uint8Array, from: number): number {
   let at = from + 1;
-  if (bytes[from]! > FORM_WITH_ID) {
-    if (bytes[from]! > FORM_MAX) return -1;
-    while (bytes[at++]! >= 0x80);
-  }
-  while (bytes[at]! >= 0x80) at++;
-  return at + 1;
+  if ((bytes[from]! & FORM_NUMBERED) !== 0) while (bytes[at++]! >= 0x80);
+  return at;
+}
+
+function versionEnd(bytes: Uint8Array, from: number): number {
+  let at = versionStart(bytes, from);
+  while (bytes[at++]! >= 0x80);
+  return at;
+}
+
+/**
+ * Inserts the lengths of containers into the last row of a writer, if they are worth recording.
+ * No other code writes lengths, and no code changes the document in a row.
+ *
+ * @param restBytes The bytes of the document that the caller has yet to append.
+ */
+export function insertLengths(
+  writer: ByteWriter,
+  from: number,
+  lengths: ContainerLengths,
+  restBytes = 0,
+): void {
+  if (lengths.count === 0) return;
+  const start = versionEnd(writer.buffer, from);
+  const documentBytes = writer.position - start + restBytes;
+  const size = encodedLengthsBytes(lengths, documentBytes);
+  if (size === 0) return;
+  const end = writer.claim(size);
+  const { buffer } = writer;
+  assert(buffer[from]! < FORM_WITH_LENGTHS, "a row gets its lengths once");
+  buffer[from]! |= FORM_WITH_LENGTHS;
+  buffer.copyWithin(start + size, start, end);
+  encodeLengths(buffer, start, lengths, documentBytes);
+}
+
+/** Whether a document's row records the lengths of its containers. */
+export function hasLengths(row: Uint8Array): boolean {
+  return row[0]! >= FORM_WITH_LENGTHS && row[0]! <= FORM_MAX;
+}
+
+/** The lengths in a row that `decodeDocumentRow` has accepted, valid as long as those of `decodeLengths`. */
+export function lengthsIn(row: Uint8Array, { data }: DocumentRow): ContainerLengths | undefined {
+  if (!hasLengths(row)) return undefined;
+  return decodeLengths(row, lengthsStart(row, 0), row.length - data.length);
+}
+
+/** Whether a row has no lengths, or those of its document, which must be valid. */
+export function hasTrueLengths(row: Uint8Array): boolean {
+  return !hasLengths(row) || areTrueLengths(row, lengthsStart(row, 0), documentStart(row));
+}
+
+/** Writes the head of a row for another document than its own, and so without lengths. */
+export function copyDocumentHead(writer: ByteWriter, row: Uint8Array): void {
+  writer.u8(row[0]! & ~FORM_WITH_LENGTHS);
+  writer.bytesOf(row, 1, versionEnd(row, 0));
 }
 
 /** The sequence number in the row of a document, which begins at `from`; 0 if it has none. */
 export function sequenceOf(row: Uint8Array, from = 0): number {
-  return row[from]! < FORM_NUMBERED ? 0 : readVarint(row, from + 1);
+  return (row[from]! & FORM_NUMBERED) === 0 ? 0 : readVarint(row, from + 1);
 }
 
 /** A copy of a document's row, which has no sequence number, with this one. */

@@ -166,6 +166,10 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     return this.#noteWrite();
   }
 
+  get mayRecordLengths(): boolean {
+    return this.#rows.mayRecordLengths;
+  }
+
   get isLogging(): boolean {
     return this.#rows.isLogging;
   }
@@ -298,6 +302,7 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
       isReadOnly: this.isReadOnly,
       created: this.created,
       isLogging: this.isLogging,
+      mayRecordLengths: this.mayRecordLengths,
       hasWritten: (row) => this.hasWritten(row),
       ensureRow: (row, value) => this.ensureRow(row, value),
       // A conflict ends the transaction, which the call learns at its first read or write.

@@ -1,5 +1,4 @@
 import {
-  ByteSlabs,
   type DocumentObject,
   type DocumentValue,
   Double,
@@ -22,6 +21,7 @@ import { indexedMembers, namesOf } from "../../src/indexes/indexed-members.ts";
 import { documentRow } from "../../src/rows/document-input.ts";
 import { type RowAccess } from "../../src/rows/row-access.ts";
 import { keyOfRow, rowKey, storedDocument } from "../../src/rows/rows.ts";
+import { PLAIN_ROWS } from "../rows/fixture.ts";
 
 const shortcuts = shortcutsOf({ hooks: noTestHooks });
 
@@ -78,7 +78,7 @@ class Indexed {
   }
 
   #row(document: DocumentObject): Uint8Array {
-    return documentRow(1, this.#id, encodeDocument(document), new ByteSlabs());
+    return documentRow(1, this.#id, encodeDocument(document), PLAIN_ROWS);
   }
 }
 

@@ -1,5 +1,4 @@
 import {
-  ByteSlabs,
   Decimal128,
   type DocumentObject,
   Double,
@@ -16,6 +15,7 @@ import { IndexKeys } from "../../src/indexes/index-keys.ts";
 import { indexedMembers } from "../../src/indexes/indexed-members.ts";
 import { documentRow } from "../../src/rows/document-input.ts";
 import { keyOfRow, rowKey, storedDocument } from "../../src/rows/rows.ts";
+import { PLAIN_ROWS } from "../rows/fixture.ts";
 
 const scalar = fc.oneof(
   fc.string({ unit: "binary" }),
@@ -50,7 +50,7 @@ test("an entry that is written from the bytes of a document is the entry of its 
     fc.property(definition, document, ids, (options, members, id) => {
       const index = compileIndex({ ...options, name: "i" }, 17, "ready");
       const key = rowKey(16, encodeValueKey(id));
-      const row = documentRow(300, id, encodeDocument(members as DocumentObject), new ByteSlabs());
+      const row = documentRow(300, id, encodeDocument(members as DocumentObject), PLAIN_ROWS);
       const [flags, plainFlags] = [0, 1].map(() => ({ arrays: 0, isCut: false }));
       const keys = new IndexKeys();
 

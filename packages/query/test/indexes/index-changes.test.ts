@@ -1,13 +1,15 @@
-import { ByteSlabs, encodeDocument, encodeKey } from "@kvs/codec";
+import { encodeDocument, encodeKey } from "@kvs/codec";
 import { noTestHooks, shortcutsOf } from "@kvs/env/internal";
 import { describe, expect, test, vi } from "vitest";
+import { documentRow } from "../../src/rows/document-input.ts";
 import { type RowAccess } from "../../src/rows/row-access.ts";
-import { FIRST_SPACE, encodeDocumentRow, keyOfRow, rowKey } from "../../src/rows/rows.ts";
+import { FIRST_SPACE, keyOfRow, rowKey } from "../../src/rows/rows.ts";
 import { IndexChanges } from "../../src/indexes/index-changes.ts";
 import { compileIndex } from "../../src/indexes/index-definition.ts";
 import { namesOf } from "../../src/indexes/indexed-members.ts";
 import { IndexKeys, type KeyedEntry } from "../../src/indexes/index-keys.ts";
 import { multikeyFlag } from "../../src/indexes/index-rows.ts";
+import { PLAIN_ROWS } from "../rows/fixture.ts";
 
 const shortcuts = shortcutsOf({ hooks: noTestHooks });
 
@@ -26,7 +28,7 @@ test("a flag that was only proposed when it was read is written again, whatever 
   const changes = new IndexChanges(rows as unknown as RowAccess, [index], namesOf([index]));
   const key = rowKey(FIRST_SPACE, encodeKey("a"));
   const data = encodeDocument({ tags: [1, 2] });
-  const value = encodeDocumentRow({ version: 1, data, hasId: false }, new ByteSlabs());
+  const value = documentRow(1, "a", data, PLAIN_ROWS);
 
   await changes.find([{ type: "put", key, value, before: undefined }]);
 
@@ -47,9 +49,7 @@ async function changesBetween(
   } as unknown as RowAccess;
   const changes = new IndexChanges(rows, [index], namesOf([index]));
   const key = rowKey(FIRST_SPACE, encodeKey("a"));
-  const [old, value] = [1, 2].map((a) =>
-    encodeDocumentRow({ version: a, data: encodeDocument({ a }), hasId: false }, new ByteSlabs()),
-  );
+  const [old, value] = [1, 2].map((a) => documentRow(a, "a", encodeDocument({ a }), PLAIN_ROWS));
   using entries = vi.spyOn(IndexKeys.prototype, "entries");
   entries.mockReturnValueOnce(before).mockReturnValueOnce(after);
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { ByteSlabs, encodeDocument } from "@kvs/codec";
+import { encodeDocument } from "@kvs/codec";
 import { KvsError, sleep } from "@kvs/env";
 import {
   type AggregateIntoRequest,
@@ -11,9 +11,11 @@ import { UNORDERED } from "@kvs/txn/internal";
 import { catalogKey } from "../../src/indexes/catalog.ts";
 import { versionRowRemovals } from "../../src/indexes/version-floors.ts";
 import { rowKeyOfId } from "../../src/rows/document-id.ts";
+import { documentRow } from "../../src/rows/document-input.ts";
 import { RowStore } from "../../src/rows/row-store.ts";
-import { FIRST_SPACE, SPACE_VERSIONS, encodeDocumentRow, rowRange } from "../../src/rows/rows.ts";
+import { FIRST_SPACE, SPACE_VERSIONS, rowRange } from "../../src/rows/rows.ts";
 import { collect, newStorage } from "../fixture.ts";
+import { PLAIN_ROWS } from "../rows/fixture.ts";
 import { type Opened, type Things, withThings } from "./fixture.ts";
 
 async function versionOf(things: Things, id = "a"): Promise<number> {
@@ -112,8 +114,7 @@ test("an update past the ceiling raises it, so that a drop remembers that versio
   const storage = newStorage();
   await withThings(storage, async ({ things, database, engine }) => {
     await database.createCollection("things", { validationLevel: "strict" });
-    const row = { version: 1_000_000, data: encodeDocument({}), hasId: false };
-    const value = encodeDocumentRow(row, new ByteSlabs());
+    const value = documentRow(1_000_000, "a", encodeDocument({}), PLAIN_ROWS);
     const key = rowKeyOfId(FIRST_SPACE, "a")!;
     await engine.transactions.write([], () => [{ type: "put", key, value }]);
     await things.update("a", { n: 1 });
@@ -130,8 +131,7 @@ test("a drop remembers a ceiling that rises while it waits for a prepared transa
   withThings(newStorage(), async (opened) => {
     const { things, database, engine, environment } = opened;
     await database.createCollection("things", { validationLevel: "strict" });
-    const row = { version: 1_000_000, data: encodeDocument({}), hasId: false };
-    const value = encodeDocumentRow(row, new ByteSlabs());
+    const value = documentRow(1_000_000, "a", encodeDocument({}), PLAIN_ROWS);
     const key = rowKeyOfId(FIRST_SPACE, "a")!;
     await engine.transactions.write([], () => [{ type: "put", key, value }]);
     const tx = await database.begin();

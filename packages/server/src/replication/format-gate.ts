@@ -69,6 +69,11 @@ export class FormatGate {
     this.#reportFormats();
   }
 
+  /** The newest format that this node has seen enabled. A new leader learns it in `advance`. */
+  get enabled(): number {
+    return this.#enabled;
+  }
+
   /**
    * Turns a format on permanently, for all members; returns at once if it is on. Call it on the leader.
    *
@@ -90,7 +95,8 @@ export class FormatGate {
       ...known,
       ...this.#replicasBelow(this.#newest).map(({ newest }) => newest),
     );
-    if (format <= this.#enabled) return;
+    // While a member is down, a new leader still has to read which format is already on.
+    if (Math.max(format, this.#deps.state.store.format) <= this.#enabled) return;
     this.#enabling.run(() => this.#enable(format)).catch(ignoreFailure); // the next call retries
   }
 

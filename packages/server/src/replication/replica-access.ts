@@ -81,6 +81,8 @@ export class ReplicaAccess implements LocalReplica, Replica {
    * earlier, and its background tasks retry after this refusal.
    */
   raiseFormat: (format: number) => Promise<void> = () => Promise.reject(notLeader(undefined));
+  /** As `EngineDependencies.enabledFormat`. It is set along with `raiseFormat`. */
+  enabledFormat: () => number = () => 0;
   readonly #deps: ReplicaAccessDependencies;
   readonly #pacer: ReadIndexPacer;
   readonly #gets: GetRounds;
@@ -116,6 +118,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
         return {
           ...(await partsOf(deps)),
           raiseFormat: (format) => this.raiseFormat(format),
+          enabledFormat: () => this.enabledFormat(),
           unloggedDatabase: CLUSTER_DATABASE,
           timeline: timelines.forEngine(() => this.leadership.engine),
           acrossPeers: deps.acrossPeers,

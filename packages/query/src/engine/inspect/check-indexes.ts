@@ -16,6 +16,7 @@ import { type RowView } from "../../rows/row-access.ts";
 import { describeIdOf } from "../../rows/document-id.ts";
 import {
   SPACE_CATALOG,
+  hasTrueLengths,
   keyOfRow,
   rowKey,
   rowRange,
@@ -258,7 +259,7 @@ async function isDamaged({ key, value }: Entry, { turns }: DocumentSource): Prom
   try {
     const { data } = storedDocument(key, value);
     await checkDocumentSoon(data, turns);
-    return false;
+    return !hasTrueLengths(value);
   } catch (error) {
     if (!isKvsError(error)) throw error;
     return true;

@@ -403,6 +403,7 @@ export async function engineDependenciesOf(
     log: store.commitLog,
     preparedTree: await store.openTree(PREPARED_TREE),
     raiseFormat: (format) => store.raiseFormat(format),
+    enabledFormat: () => store.format,
     timeline: new FolderTimeline(environment, path),
   };
 }

@@ -108,7 +108,7 @@ export class ClaimRound {
     if (claims.length > 0) {
       const worker: WorkerDocument = { _kvs: "worker", ttlMs, beat, claims };
       const encoded = encodeDocument(worker as unknown as DocumentObject);
-      changes.push(putAt({ key, id, before }, encoded, documents.memory));
+      changes.push(putAt({ key, id, before }, encoded, documents));
     } else if (before !== undefined) changes.push({ type: "delete", key, before });
     return mutationsFor(documents.target(collection, true), changes);
   }
@@ -147,7 +147,7 @@ export class ClaimRound {
   /** @returns The new row. */
   #put(job: StoredJob, members: JobMembers): Uint8Array {
     const encoded = encodeJob({ addedAt: job.members.addedAt, ...members }, job.data);
-    const change = putAt(job, encoded, this.#parts.documents.memory);
+    const change = putAt(job, encoded, this.#parts.documents);
     this.#draft.changes.push(change);
     return change.value;
   }

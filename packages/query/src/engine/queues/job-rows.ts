@@ -1,6 +1,5 @@
 /** The documents of a queue as rows. The data of a job are copied, and never decoded. Format: docs/formats/queues.md. */
 import {
-  type ByteSlabs,
   type DocumentValue,
   MemberNames,
   MemberWalk,
@@ -9,7 +8,7 @@ import {
 } from "@kvs/codec/internal";
 import { objectWith } from "../../execution/queries.ts";
 import { idOf } from "../../rows/document-id.ts";
-import { documentRow } from "../../rows/document-input.ts";
+import { type RowTarget, documentRow } from "../../rows/document-input.ts";
 import { decodeDocumentRow, storedDocument } from "../../rows/rows.ts";
 import type { DocumentChange } from "../../rows/write-parts.ts";
 
@@ -60,8 +59,8 @@ export function encodeJob(members: JobMembers, data: Uint8Array): Uint8Array {
 export function putAt(
   { key, id, before }: Place,
   document: Uint8Array,
-  memory: ByteSlabs,
+  target: RowTarget,
 ): Extract<DocumentChange, { type: "put" }> {
   const version = before === undefined ? 0 : decodeDocumentRow(before).version;
-  return { type: "put", key, value: documentRow(version + 1, id, document, memory), before };
+  return { type: "put", key, value: documentRow(version + 1, id, document, target), before };
 }

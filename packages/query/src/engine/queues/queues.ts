@@ -64,7 +64,7 @@ export class Queues {
     { collection: name, jobs }: RequestOf<"addJobs">,
     context: RequestContext,
   ): Promise<boolean> {
-    const { rows, database, resolver, memory } = documents;
+    const { rows, database, resolver } = documents;
     // Time and ids are taken before the first wait, so that jobs run in the order of their calls.
     const nowMs = Math.floor(rows.nowMs());
     const byId = new Map<string, Uint8Array>();
@@ -86,7 +86,7 @@ export class Queues {
           if (at > 0) await rows.budget.wait();
           const key = keys[at]!;
           if ((await rows.readForWrite(key)) === undefined)
-            changes.push(putAt({ key, id, before: undefined }, document, memory));
+            changes.push(putAt({ key, id, before: undefined }, document, documents));
         }
         return mutationsFor(documents.target(queue), changes);
       };

@@ -42,7 +42,7 @@ export interface SlotSink {
 }
 
 /** Offers the stored document in [from, to), and returns whether it was taken. */
-type Feed = (bytes: Uint8Array, from: number, to: number) => boolean;
+type Feed = (bytes: Uint8Array, from: number, to: number, lengthsAt?: number) => boolean;
 
 /** Returns a function that offers stored documents to a sink. */
 export function feeding(
@@ -56,10 +56,10 @@ export function feeding(
     sink.inPlace === undefined
       ? preparingDecoded(sink, run, work)
       : preparingInPlace(sink.inPlace, run);
-  return (bytes, from, to) => {
+  return (bytes, from, to, lengthsAt) => {
     if (run.hasFailed || !work.begin() || !work.spendOnWalk(to - from)) return false;
     try {
-      if (!prepare(bytes, from, to)) return false;
+      if (!prepare(bytes, from, to, lengthsAt)) return false;
     } catch (error) {
       run.noteError(error);
       return false;
@@ -82,8 +82,8 @@ function preparingDecoded(sink: DocumentSink, run: Evaluation, work: WorkLimit):
 
 function preparingInPlace(sink: SlotSink, run: Evaluation): Feed {
   const document = new DocumentSlots(sink.slots);
-  return (bytes, from, to) => {
-    if (!document.fill(bytes, from, to)) return false;
+  return (bytes, from, to, lengthsAt) => {
+    if (!document.fill(bytes, from, to, lengthsAt)) return false;
     sink.begin();
     return sink.prepare(run);
   };

@@ -1,8 +1,18 @@
 /**
  * Finds and reads values in an encoded document without decoding it. The first bytes of values are
  * those of msgpack.ts in `@kvs/codec`.
+ *
+ * A row may record the lengths of its document's first top-level objects and arrays, so that a walk
+ * can jump over them (see rows/rows.ts). They lie in [lengthsAt, from), directly before the document.
+ * Wherever `lengthsAt` equals `from`, there are none.
  */
-import { SKIP_OF, WIDTH_OF, encodedValueEnd, hasBytesAt } from "@kvs/codec/internal";
+import {
+  SKIP_OF,
+  WIDTH_OF,
+  encodedValueEnd,
+  hasBytesAt,
+  isContainerToken,
+} from "@kvs/codec/internal";
 
 /** In place of the offset of a value that the document does not have. */
 export const MISSING = -1;
@@ -27,13 +37,29 @@ export function offsetOfPath(
 }
 
 /** Returns where the value of a member of the object at `from` begins, or `MISSING`. */
-export function memberAt(bytes: Uint8Array, from: number, name: Uint8Array): number {
+export function memberAt(
+  bytes: Uint8Array,
+  from: number,
+  name: Uint8Array,
+  lengthsAt: number = from,
+): number {
+  let next = lengthsAt;
   for (let left = countAt(bytes, from), at = contentAt(bytes, from); left > 0; left--) {
     const end = nameEnd(bytes, at);
     if (isNameAt(bytes, contentAt(bytes, at), end, name)) return end;
-    at = valueEnd(bytes, end);
+    if (next < from && isContainerToken(bytes[end]!)) {
+      at = end + recordedLength(bytes, next);
+      next += LENGTH_BYTES;
+    } else at = valueEnd(bytes, end);
   }
   return MISSING;
+}
+
+export const LENGTH_BYTES = 2;
+
+/** Reads one of the lengths before a document. */
+export function recordedLength(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8);
 }
 
 /** Whether the bytes in [from, to) are this name. */

@@ -39,7 +39,7 @@ const FEW_MEMBERS = 16;
 export class PathReader {
   /** The top-level members, for the code that decodes a long document over several turns. */
   readonly names: MemberNames;
-  readonly #root = new Branch("");
+  readonly #root = new Branch("", 0);
   readonly #readsId: boolean;
   /** The end of the value that was read last. */
   #position = 0;
@@ -133,6 +133,8 @@ export class PathReader {
 /** One name in the tree of the paths. */
 export class Branch {
   readonly name: string;
+  /** How many names lead here. */
+  readonly depth: number;
   readonly encodedName: Uint8Array;
   readonly members: Branch[] = [];
   /** Whether the value is decoded with all its members. */
@@ -142,8 +144,9 @@ export class Branch {
   readonly passingSlots: Slot[] = [];
   #byName: Map<string, Branch> | undefined;
 
-  constructor(name: string) {
+  constructor(name: string, depth: number) {
     this.name = name;
+    this.depth = depth;
     this.encodedName = encodeUtf8(name);
   }
 
@@ -170,7 +173,7 @@ export class Branch {
       ? this.#byName.get(name)
       : this.members.find((each) => each.name === name);
     if (known !== undefined) return known;
-    const member = new Branch(name);
+    const member = new Branch(name, this.depth + 1);
     this.members.push(member);
     if (this.#byName !== undefined) this.#byName.set(name, member);
     else if (this.members.length > FEW_MEMBERS)

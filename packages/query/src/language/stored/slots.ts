@@ -8,10 +8,12 @@ import {
   Token,
   decodeExactAt,
   encodeUtf8,
+  isContainerToken,
 } from "@kvs/codec/internal";
 import { asDouble } from "../expression/arithmetic.ts";
 import { type Evaluation, type Value } from "../expression/evaluation.ts";
 import {
+  LENGTH_BYTES,
   MISSING,
   contentAt,
   countAt,
@@ -20,6 +22,7 @@ import {
   memberAt,
   nameEnd,
   numberAt,
+  recordedLength,
   valueEnd,
 } from "./encoded-values.ts";
 import { Branch, NO_MEMBER, WALKED_BYTES_MAX } from "./path-reader.ts";
@@ -105,13 +108,12 @@ function decodeWithinLimit(bytes: Uint8Array, at: number, run: Evaluation): Docu
 /** Fills some slots in one walk. */
 export class SlotFinder {
   readonly #slots: readonly Slot[];
-  readonly #depth: number;
-  readonly #root = new Branch("");
+  readonly #root: Branch;
 
   /** @param depth How many names of each path lead to the value that `fill` is given. */
   constructor(slots: readonly Slot[], depth = 0) {
     this.#slots = slots;
-    this.#depth = depth;
+    this.#root = new Branch("", depth);
     for (const slot of slots) {
       let branch = this.#root;
       for (const name of slot.path.slice(depth)) {
@@ -123,14 +125,14 @@ export class SlotFinder {
   }
 
   /** Points the slots into the value at `at`, which may be `MISSING`. */
-  fill(bytes: Uint8Array, at: number): void {
+  fill(bytes: Uint8Array, at: number, lengthsAt: number = at): void {
     const slots = this.#slots;
     for (let index = 0; index < slots.length; index++) {
       const slot = slots[index]!;
       slot.at = MISSING;
       if (slot.bytes !== bytes) slot.bytes = bytes;
     }
-    if (at !== MISSING) visit(bytes, at, this.#root, this.#depth);
+    if (at !== MISSING) visit(bytes, at, this.#root, lengthsAt);
   }
 }
 
@@ -145,31 +147,35 @@ export class DocumentSlots {
   }
 
   /** Returns false if the document is too long, or if a slot needs a string `_id`, which is only in the key. */
-  fill(bytes: Uint8Array, from: number, to: number): boolean {
+  fill(bytes: Uint8Array, from: number, to: number, lengthsAt?: number): boolean {
     if (to - from > WALKED_BYTES_MAX) return false;
-    this.#finder.fill(bytes, from);
+    this.#finder.fill(bytes, from, lengthsAt);
     return this.#id?.at !== MISSING;
   }
 }
 
 /** Recursion ends with the longest path. */
-function visit(bytes: Uint8Array, from: number, branch: Branch, depth: number): void {
-  point(branch.endingSlots, from, depth);
+function visit(bytes: Uint8Array, from: number, branch: Branch, lengthsAt: number): void {
+  point(branch.endingSlots, from, branch.depth);
   if (branch.members.length === 0) return;
-  if (isObjectToken(bytes[from]!)) visitMembers(bytes, from, branch, depth + 1);
-  else if (isArrayToken(bytes[from]!)) point(branch.passingSlots, from, depth);
+  if (isObjectToken(bytes[from]!)) visitMembers(bytes, from, branch, lengthsAt);
+  else if (isArrayToken(bytes[from]!)) point(branch.passingSlots, from, branch.depth);
 }
 
-function visitMembers(bytes: Uint8Array, from: number, branch: Branch, depth: number): void {
+function visitMembers(bytes: Uint8Array, from: number, branch: Branch, lengthsAt: number): void {
+  let next = lengthsAt;
   let wanted = branch.members.length;
   for (let left = countAt(bytes, from), at = contentAt(bytes, from); left > 0; left--) {
     const valueAt = nameEnd(bytes, at);
     const member = branch.find(bytes, contentAt(bytes, at), valueAt);
     if (member !== undefined) {
-      visit(bytes, valueAt, member, depth);
+      visit(bytes, valueAt, member, valueAt);
       if (--wanted === 0) return;
     }
-    at = valueEnd(bytes, valueAt);
+    if (next < from && isContainerToken(bytes[valueAt]!)) {
+      at = valueAt + recordedLength(bytes, next);
+      next += LENGTH_BYTES;
+    } else at = valueEnd(bytes, valueAt);
   }
 }
 

@@ -34,7 +34,12 @@ import { StoredPath, type ValueCondition } from "./stored-path.ts";
 import { TrialEvaluation, WorkLimit } from "./work-limit.ts";
 
 /** Returns `NO`, `MAYBE` or `YES` for the document in [from, to). */
-export type StoredTest = (bytes: Uint8Array, from: number, to: number) => number;
+export type StoredTest = (
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  lengthsAt?: number,
+) => number;
 
 /** A filter, with what it is evaluated under. */
 export interface FilterToTest extends Partial<Pick<UnindexedFilter, "memberships">> {
@@ -63,7 +68,7 @@ export function compileStoredFilter(
   const work = new WorkLimit(budget);
   const test = new Compiler(given, work).node(given.filter, true);
   if (test === unknown) return undefined;
-  return (bytes, from, to) => (work.begin() ? test(bytes, from, to) : MAYBE);
+  return (bytes, from, to, lengthsAt) => (work.begin() ? test(bytes, from, to, lengthsAt) : MAYBE);
 }
 
 /** As `compileStoredFilter`, and also `undefined` unless `readsStoredBytes`. */
@@ -122,9 +127,9 @@ class Compiler {
     const document = new DocumentSlots(slots);
     const run = new TrialEvaluation(scope, work);
     run.fields = slots;
-    return (bytes, from, to) => {
+    return (bytes, from, to, lengthsAt) => {
       if (run.hasFailed || !work.spendOnWalk(to - from)) return MAYBE;
-      if (!document.fill(bytes, from, to)) return MAYBE;
+      if (!document.fill(bytes, from, to, lengthsAt)) return MAYBE;
       try {
         run.spend(compiler.steps);
         return isTruthy(run.weigh(evaluate(run))) ? YES : NO;
@@ -257,7 +262,9 @@ function hasExpression(node: FilterNode): boolean {
 }
 
 function not(test: StoredTest): StoredTest {
-  return test === unknown ? unknown : (bytes, from, to) => YES - test(bytes, from, to);
+  return test === unknown
+    ? unknown
+    : (bytes, from, to, lengthsAt) => YES - test(bytes, from, to, lengthsAt);
 }
 
 /**
@@ -269,11 +276,11 @@ function not(test: StoredTest): StoredTest {
 function combined(tests: readonly StoredTest[], plainCount: number, deciding: number): StoredTest {
   if (tests.length === 1 || (tests.length > 0 && tests.every((test) => test === unknown)))
     return tests[0]!;
-  return (bytes, from, to) => {
+  return (bytes, from, to, lengthsAt) => {
     let result = YES - deciding;
     for (let next = 0; next < tests.length; next++) {
       if (result === MAYBE && next >= plainCount) break;
-      const answer = tests[next]!(bytes, from, to);
+      const answer = tests[next]!(bytes, from, to, lengthsAt);
       if (answer === deciding) return answer;
       if (answer === MAYBE) result = MAYBE;
     }

@@ -44,8 +44,13 @@ export class StoredPath {
   }
 
   /** Tests the object in [from, to). */
-  readonly testElement = (bytes: Uint8Array, from: number, to: number): number =>
-    this.#work.spendOnWalk(to - from) ? this.#inObject(bytes, from, 0) : MAYBE;
+  readonly testElement = (
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    lengthsAt?: number,
+  ): number =>
+    this.#work.spendOnWalk(to - from) ? this.#inObject(bytes, from, 0, lengthsAt) : MAYBE;
 
   /** Tests a stored document. Its `_id` is not among its bytes if that is a string. */
   get testDocument(): StoredPath["testElement"] {
@@ -56,10 +61,10 @@ export class StoredPath {
         : MAYBE;
   }
 
-  #inObject(bytes: Uint8Array, from: number, firstName: number): number {
+  #inObject(bytes: Uint8Array, from: number, firstName: number, lengthsAt = from): number {
     const names = this.#names;
     for (let step = firstName, at = from; ; step++) {
-      at = memberAt(bytes, at, names[step]!);
+      at = memberAt(bytes, at, names[step]!, at === from ? lengthsAt : at);
       if (at === MISSING) return this.#condition.missing;
       if (step === names.length - 1) return this.#atEnd(bytes, at);
       if (isArrayToken(bytes[at]!)) return this.#inArray(bytes, at, step + 1);

@@ -19,6 +19,8 @@ export { type UpdateContext } from "./effort.ts";
 export interface CompiledUpdate {
   /** What the last `apply` has changed, if the update was made by `traced`. */
   readonly note?: string | undefined;
+  /** Whether the last `apply` is known to have changed, added and removed no object or array. */
+  readonly hasKeptContainers?: boolean;
   /**
    * The updated document, or `undefined` if the update counts as no modification.
    *

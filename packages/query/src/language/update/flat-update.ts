@@ -10,6 +10,7 @@ import {
   checkDocument,
   encodeDocument,
   hasBytesAt,
+  isContainerToken,
   isEncodedArray,
   isEncodedObject,
 } from "@kvs/codec/internal";
@@ -35,6 +36,7 @@ interface Assignment {
 }
 
 export class FlatUpdate implements CompiledUpdate {
+  hasKeptContainers = false;
   readonly #assignments: readonly Assignment[];
   readonly #compile: () => CompiledUpdate;
   #general: CompiledUpdate | undefined;
@@ -64,6 +66,7 @@ export class FlatUpdate implements CompiledUpdate {
         return rewrite.isModified ? rewrite.take() : rewrite.discard();
       rewrite.discard();
     }
+    this.hasKeptContainers = false;
     return (this.#general ??= this.#compile()).apply(document, context);
   }
 
@@ -76,6 +79,7 @@ export class FlatUpdate implements CompiledUpdate {
     const missing = this.#assignments.slice();
     const walk = new MemberWalk(document);
     let copied = 0;
+    this.hasKeptContainers = true;
     while (missing.length > 0 && walk.find() === "found") {
       const at = indexOfName(missing, walk.name());
       if (at < 0) continue;
@@ -86,6 +90,7 @@ export class FlatUpdate implements CompiledUpdate {
       const value = isSum ? plainSum(operand as number, before) : operand;
       if (value === undefined) return false;
       if (value === before) continue;
+      if (isContainerToken(document[walk.from]!)) this.hasKeptContainers = false;
       rewrite.write(document, copied, walk.from);
       const from = rewrite.position;
       rewrite.encode(value);

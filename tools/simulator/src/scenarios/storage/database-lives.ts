@@ -1,16 +1,20 @@
 import {
   type Environment,
   type Random,
+  TurnBudget,
   createRandom,
   pick,
   sleep,
   yieldTurn,
 } from "@kvs/env/internal";
 import { type HostedDatabase, type Transaction } from "@kvs/protocol";
-import { openEngine } from "@kvs/query/engine/internal";
+import { checkLengths, openEngine } from "@kvs/query/engine/internal";
 import { type SimHost, Simulation } from "@kvs/sim";
+import { type Store } from "@kvs/txn";
 
 const STORE = { path: "database", memoryBytes: 16 * 4096, segmentBytes: 64 << 10 };
+/** The probe for a row whose lengths of containers a scan has used. */
+export const ROW_LENGTHS = "shortcut.row-lengths";
 const LIVES = 4;
 /** Rows that are there from the start, on far more pages than fit into the cache. */
 const FILLED = 400;
@@ -23,8 +27,12 @@ const TOLERANCE_MS = 10;
 const LIMIT_MS = 600_000;
 
 interface Item {
+  readonly lines: readonly string[];
   readonly n: number;
 }
+
+/** An item whose row records the length of `lines`, which differs from write to write. */
+const itemOf = (n: number): Item => ({ lines: ["x".repeat(30 + (n % 50))], n });
 
 /** One way to write, and how to see that it took effect. */
 interface Kind {
@@ -66,16 +74,21 @@ const KINDS: readonly Kind[] = [
     isThere: async ({ kv }, at) => ((await kv.get<number>("newest")) ?? -1) >= at,
   },
   {
-    write: (database, at) => items(database).update("newest", { n: at }, { upsert: true }),
+    write: (database, at) => items(database).update("newest", itemOf(at), { upsert: true }),
     isThere: async (database, at) => ((await items(database).get("newest"))?.n ?? -1) >= at,
   },
   {
-    write: (database, at, name) => items(database).insert({ _id: `new-${name}`, n: at }),
+    write: (database, at, name) => items(database).insert({ _id: `new-${name}`, ...itemOf(at) }),
     isThere: async (database, _at, name) =>
       (await items(database).get(`new-${name}`)) !== undefined,
   },
   {
-    write: (database, at, name) => items(database).update(name, { n: at }),
+    write: (database, at, name) => items(database).update(name, itemOf(at)),
+    isThere: async (database, at, name) => (await items(database).get(name))?.n === at,
+  },
+  {
+    write: (database, at, name) =>
+      items(database).updateOne({ _id: name }, { $push: { lines: name }, $set: { n: at } }),
     isThere: async (database, at, name) => (await items(database).get(name))?.n === at,
   },
   {
@@ -84,7 +97,7 @@ const KINDS: readonly Kind[] = [
   },
   {
     write: (database, at, name) =>
-      database.collection<Item>(`of-${name}`).insert({ _id: name, n: at }),
+      database.collection<Item>(`of-${name}`).insert({ _id: name, ...itemOf(at) }),
     isThere: async (database, _at, name) =>
       (await database.collection<Item>(`of-${name}`).get(name)) !== undefined,
   },
@@ -118,6 +131,7 @@ interface Expiring {
  *
  * 1. Of the writes that were called for one after the other, a crash leaves the first ones.
  * 2. A value is there until its time to live is over, and no longer.
+ * 3. Each row records the true lengths of its containers, and a scan that uses them finds it.
  */
 class DatabaseLives {
   readonly violations: string[] = [];
@@ -152,13 +166,14 @@ class DatabaseLives {
     });
   }
 
-  async run(): Promise<readonly string[]> {
+  async run(): Promise<LivesReport> {
     for (let life = 0; life < LIVES && this.violations.length === 0; life++) {
       let isDone = false;
       const main = async (environment: Environment): Promise<void> => {
-        await this.#withDatabase(environment, (database) =>
-          this.#live(environment, database, life),
-        );
+        await this.#withDatabase(environment, async (database, store) => {
+          await this.#live(environment, database, life);
+          await this.#checkLengths(environment, database, store);
+        });
         // With nothing in the cache each write waits for other pages.
         await this.#withDatabase(environment, (database) => this.#callAll(environment, database));
         isDone = true;
@@ -171,7 +186,8 @@ class DatabaseLives {
       this.#host.kill();
       await this.#simulation.run({ untilMs: this.#nowMs + this.#random.below(2000) });
     }
-    return this.violations;
+    const rowsWithLengths = this.#simulation.hooks.probes()[ROW_LENGTHS] ?? 0;
+    return { violations: this.violations, rowsWithLengths };
   }
 
   get #nowMs(): number {
@@ -180,11 +196,11 @@ class DatabaseLives {
 
   async #withDatabase(
     environment: Environment,
-    body: (database: HostedDatabase) => Promise<void>,
+    body: (database: HostedDatabase, store: Store) => Promise<void>,
   ): Promise<void> {
     const opened = await openEngine(environment, STORE);
     if (this.#leadMs > 0) this.#lostMs += this.#nowMs - this.#knownMs;
-    await body(opened.engine.database("default"));
+    await body(opened.engine.database("default"), opened.store);
     await opened.close();
   }
 
@@ -200,15 +216,25 @@ class DatabaseLives {
     }
   }
 
+  async #checkLengths(
+    { clock }: Environment,
+    database: HostedDatabase,
+    store: Store,
+  ): Promise<void> {
+    const snapshot = store.snapshot();
+    this.violations.push(...(await checkLengths({ store, snapshot, turns: TurnBudget.of(clock) })));
+    snapshot.close();
+    const missed = await items(database).count({ n: { $not: { $gte: -1 } } });
+    if (missed > 0) this.violations.push(`a scan misses the field n of ${missed} items`);
+  }
+
   async #fill(database: HostedDatabase): Promise<void> {
     const names = Array.from({ length: FILLED }, (_, at) => nameOf(at));
     const padding = "x".repeat(300);
     await database.kv.batch(
       names.map((name) => ({ type: "put", key: `filled-${name}`, value: padding })),
     );
-    await items(database).insertMany(
-      names.map((name) => ({ _id: name, n: -1, padding }) as unknown as Item),
-    );
+    await items(database).insertMany(names.map((name) => ({ _id: name, lines: [padding], n: -1 })));
   }
 
   #jump(): void {
@@ -325,7 +351,12 @@ class DatabaseLives {
 
 const nameOf = (at: number): string => String(at).padStart(4, "0");
 
+interface LivesReport {
+  readonly violations: readonly string[];
+  readonly rowsWithLengths: number;
+}
+
 /** @throws nothing: what went wrong is returned. */
-export function runDatabaseLives(seed: number): Promise<readonly string[]> {
+export function runDatabaseLives(seed: number): Promise<LivesReport> {
   return new DatabaseLives(createRandom(seed)).run();
 }

@@ -32,7 +32,7 @@ import { drawDamages } from "./damage-at-rest.ts";
 import { DiskOracle } from "./disk-oracle.ts";
 import { MAIN, ModelledStore, type PlannedMutation } from "./modelled-store.ts";
 import { requireSilence } from "./canary.ts";
-import { runDatabaseLives } from "./database-lives.ts";
+import { ROW_LENGTHS, runDatabaseLives } from "./database-lives.ts";
 import { HotCopies } from "./hot-copies.ts";
 import { DiskSpace } from "../disk-space.ts";
 import { hasSlowReads, slowDownReads } from "../slow-reads.ts";
@@ -94,6 +94,7 @@ export class StorageRun {
   #wroteHeader = false;
   #isInUse = false;
   #loadsExtended = 0;
+  #rowsWithLengths = 0;
 
   constructor(seed: number, options: SeedOptions) {
     const { onTrace } = options;
@@ -330,7 +331,9 @@ export class StorageRun {
       await reviveTornGroup();
       await hideSpreadVersions(versions);
       const seed = this.#random.split("database").nextUint32();
-      this.#violations.push(...(await runDatabaseLives(seed)));
+      const lives = await runDatabaseLives(seed);
+      this.#violations.push(...lives.violations);
+      this.#rowsWithLengths += lives.rowsWithLengths;
       const { violations, extended } = await cutLoad(this.#random.split("load"));
       this.#violations.push(...violations);
       this.#loadsExtended += extended;
@@ -375,6 +378,7 @@ export class StorageRun {
       probes: new Map([
         ...Object.entries(probes),
         [LOAD_EXTENDED, (probes[LOAD_EXTENDED] ?? 0) + this.#loadsExtended],
+        [ROW_LENGTHS, this.#rowsWithLengths],
         ["batches submitted", submitted],
         ["copies restored", this.#copies.restored],
         ["recoveries without space", this.#images.withoutSpace],
