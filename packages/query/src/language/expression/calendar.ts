@@ -30,12 +30,32 @@ export const UTC: Zone = { isUtc: true, offsetMs: () => 0 };
 /** What the platform takes to look up an offset, in steps. */
 const LOOKUP_STEPS = 100;
 
-/** The zone that a name or an offset such as `+05:30` stands for. */
-export function zoneOf(value: Value, call: Call, run: Evaluation): Zone {
-  const name = call.text(value, 40_517);
+/** Returns the zone that a name or an offset such as `+05:30` stands for. */
+export type ZoneReader = (value: Value, run: Evaluation) => Zone;
+
+/** Makes the reader of one operator. It checks a name again only if it differs from the latest one. */
+export function zoneReader(call: Call): ZoneReader {
+  let latest: { readonly name: string; readonly fixed: Zone | undefined } | undefined;
+  return (value, run) => {
+    const name = call.text(value, 40_517);
+    if (latest?.name !== name) {
+      const fixed = fixedZoneOf(name);
+      const isName = /^[A-Z][\w+/-]{0,63}$/.test(name) && !/^[A-Z]{4,}\//.test(name);
+      if (fixed === undefined) namedZone(name, isName, call, run).offsetMs(0);
+      latest = { name, fixed };
+    }
+    return latest.fixed ?? namedZone(name, true, call, run);
+  };
+}
+
+function fixedZoneOf(name: string): Zone | undefined {
   if (name === "UTC" || name === "GMT" || name === "Z") return UTC;
   const fixedMs = /^[+-]\d\d(?::?\d\d)?$/.test(name) ? parseOffset(name) : undefined;
-  if (fixedMs !== undefined) return { isUtc: fixedMs === 0, offsetMs: () => fixedMs };
+  return fixedMs === undefined ? undefined : { isUtc: fixedMs === 0, offsetMs: () => fixedMs };
+}
+
+/** @param isName Whether `name` has the form of a zone's name. */
+function namedZone(name: string, isName: boolean, call: Call, run: Evaluation): Zone {
   const zones = run.scope.timeZones;
   if (zones === undefined) {
     throw errorAt(
@@ -44,7 +64,6 @@ export function zoneOf(value: Value, call: Call, run: Evaluation): Zone {
       'time zone names are not supported here; use an offset such as "+01:00"',
     );
   }
-  const isName = /^[A-Z][\w+/-]{0,63}$/.test(name) && !/^[A-Z]{4,}\//.test(name);
   const offsetMs = (utcMs: number): number => {
     run.spend(LOOKUP_STEPS);
     const seconds = isName ? zones.offsetSeconds(name, checkedMs(utcMs, call)) : undefined;
@@ -56,7 +75,6 @@ export function zoneOf(value: Value, call: Call, run: Evaluation): Zone {
     }
     return seconds * 1000;
   };
-  offsetMs(0);
   return { isUtc: false, offsetMs };
 }
 
@@ -85,7 +103,7 @@ export function checkedDate(ms: number, call: Call): Date {
   return toDate(checkedMs(ms, call));
 }
 
-function checkedMs(ms: number, call: Call): number {
+export function checkedMs(ms: number, call: Call): number {
   if (Math.abs(ms) <= DATE_MAX_MS) return ms;
   throw call.failed("the date is out of range: it must be within 100,000,000 days of 1970", 15);
 }

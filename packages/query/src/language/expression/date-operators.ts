@@ -21,10 +21,11 @@ import {
   type Zone,
   addMonths,
   checkedDate,
+  checkedMs,
   dayStart,
   fromLocal,
   isoDayStart,
-  zoneOf,
+  zoneReader,
 } from "./calendar.ts";
 import { ISO_FORMAT, formatDate, parseDate, unknownSpecifier } from "./date-text.ts";
 import { type Evaluation, type Evaluator, type Value, isArray, isNullish } from "./evaluation.ts";
@@ -54,6 +55,9 @@ export const DATE_OPERATORS: Operators = {
 const DATE_STEPS = 32;
 const DATE_TEXT_STEPS = 64;
 
+/** 1 January 2000, a Saturday. */
+const ORIGIN_MS = 946_684_800_000;
+
 /** The values of the arguments that a call has, by name. */
 type Given = ReadonlyMap<string, Value>;
 
@@ -70,19 +74,24 @@ function dated(
 ): Operator {
   return (call) => {
     const named = [...call.members(required, [...optional, "timezone"])].map(
-      ([name, argument]) => [name, call.compile(argument, name)] as const,
+      ([name, argument]) => ({ name, evaluate: call.compile(argument, name) }),
     );
     call.compiler.addSteps(DATE_STEPS);
+    const zoneOf = zoneReader(call);
+    // Each evaluation overwrites all entries, which is several times faster than filling a new map.
+    const given = new Map<string, Value>();
+    const isNull = ({ name }: (typeof named)[number]): boolean =>
+      isNullish(given.get(name)) && (given.get("unit") === "week" || !weekly.includes(name));
     return (run) => {
-      const given = new Map<string, Value>();
-      for (const [name, argument] of named) given.set(name, argument(run));
-      if (given.get("unit") !== "week") for (const name of weekly) given.delete(name);
-      for (const value of given.values()) if (isNullish(value)) return null;
-      return apply(
-        given,
-        given.has("timezone") ? zoneOf(given.get("timezone"), call, run) : UTC,
-        call,
-      );
+      let hasNull = false;
+      for (const { name, evaluate } of named) {
+        const value = evaluate(run);
+        given.set(name, value);
+        hasNull ||= isNullish(value);
+      }
+      if (hasNull && named.some(isNull)) return null;
+      const timezone = given.get("timezone");
+      return apply(given, timezone === undefined ? UTC : zoneOf(timezone, run), call);
     };
   };
 }
@@ -178,24 +187,39 @@ function fromParts(call: Call): Evaluator {
   return dated([year], [larger, smaller, ...times], compose)(call);
 }
 
-/** The zone of an optional argument; `undefined` if it is `null`. */
-function zoneFrom(timezone: Evaluator | undefined, call: Call, run: Evaluation): Zone | undefined {
-  if (timezone === undefined) return UTC;
-  const value = timezone(run);
-  return isNullish(value) ? undefined : zoneOf(value, call, run);
+/** Compiles an optional argument that names a zone. The result is `undefined` if it is `null`. */
+function zoneArgument(
+  timezone: Evaluator | undefined,
+  call: Call,
+): (run: Evaluation) => Zone | undefined {
+  if (timezone === undefined) return () => UTC;
+  const zoneOf = zoneReader(call);
+  return (run) => {
+    const value = timezone(run);
+    return isNullish(value) ? undefined : zoneOf(value, run);
+  };
 }
 
-/** The text of an optional format; `null` if it is `null` or missing. */
-function formatFrom(
+/** Compiles an optional format. The result is `null` if it is `null` or missing. */
+function formatArgument(
   format: Evaluator | undefined,
   call: Call,
-  run: Evaluation,
-): string | null | undefined {
-  if (format === undefined) return undefined;
-  const value = format(run);
-  if (isNullish(value)) return null;
+): (run: Evaluation) => string | null | undefined {
+  if (format === undefined) return () => undefined;
+  const isConstant = call.compiler.constantOf(format) !== undefined;
+  let constant: string | undefined;
+  return (run) => {
+    const value = format(run);
+    if (isNullish(value)) return null;
+    if (typeof value === "string") run.spend(value.length * 2);
+    const text = constant ?? checkedFormat(value, call);
+    if (isConstant) constant = text;
+    return text;
+  };
+}
+
+function checkedFormat(value: DocumentValue, call: Call): string {
   const text = call.text(value, call.name === "$dateToString" ? 18_533 : 40_684);
-  run.spend(text.length * 2);
   const unknown = unknownSpecifier(text, call.name === "$dateToString" ? "write" : "read");
   if (unknown !== undefined) {
     throw call.failed(
@@ -209,16 +233,16 @@ function formatFrom(
 function toText(call: Call): Evaluator {
   const { date, format, timezone, onNull } = call.named(["date"], ["format", "timezone", "onNull"]);
   call.compiler.addSteps(DATE_TEXT_STEPS);
+  const formatIn = formatArgument(format, call);
+  const zoneIn = zoneArgument(timezone, call);
   return (run) => {
-    const [value, written, zone] = [
-      date(run),
-      formatFrom(format, call, run),
-      zoneFrom(timezone, call, run),
-    ];
+    const value = date(run);
+    const written = formatIn(run);
+    const zone = zoneIn(run);
     if (isNullish(value)) return onNull === undefined ? null : onNull(run);
     if (zone === undefined || written === null) return null;
     const ms = msOf(value, call);
-    const offsetMs = localOf(ms, zone, call).getTime() - ms;
+    const offsetMs = checkedMs(ms + zone.offsetMs(ms), call) - ms;
     const text = formatDate(
       ms,
       written ?? (zone.isUtc ? ISO_FORMAT : ISO_FORMAT.slice(0, -1)),
@@ -235,12 +259,12 @@ function fromText(call: Call): Evaluator {
     ["format", "timezone", "onNull", "onError"],
   );
   call.compiler.addSteps(DATE_TEXT_STEPS);
+  const formatIn = formatArgument(format, call);
+  const zoneIn = zoneArgument(timezone, call);
   return (run) => {
-    const [value, written, zone] = [
-      dateString(run),
-      formatFrom(format, call, run),
-      zoneFrom(timezone, call, run),
-    ];
+    const value = dateString(run);
+    const written = formatIn(run);
+    const zone = zoneIn(run);
     if (isNullish(value)) return onNull === undefined ? null : onNull(run);
     if (typeof value === "string") {
       if (zone === undefined || written === null) return null;
@@ -285,8 +309,7 @@ function shifting(sign: 1 | -1): Operator {
 
 /** The local time from which units are counted: 1 January 2000, for weeks their first start from then on. */
 function originOf(given: Given, unit: Unit, call: Call): number {
-  const saturday = dayStart(2000, 1, 1);
-  if (unit.ms !== WEEK_MS) return saturday;
+  if (unit.ms !== WEEK_MS) return ORIGIN_MS;
   const name = call.text(given.get("startOfWeek") ?? "sunday", 5_439_015);
   const wanted = name.slice(0, 10).toLowerCase();
   const day = DAY_NAMES.findIndex((each) => each === wanted || each.slice(0, 3) === wanted);
@@ -295,7 +318,7 @@ function originOf(given: Given, unit: Unit, call: Call): number {
       `unknown day of the week ${quote(name)}; use a name such as "monday"`,
       5_439_016,
     );
-  return saturday + ((day + 1) % 7) * DAY_MS;
+  return ORIGIN_MS + ((day + 1) % 7) * DAY_MS;
 }
 
 /** The number of the unit that holds a local time. */
