@@ -141,6 +141,11 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#search?.isScan === true;
   }
 
+  /** Whether the plan that was chosen reads all matches before it returns the first. */
+  get sortsAllMatches(): boolean {
+    return this.#search?.isSorted === false;
+  }
+
   /** What the list of slow queries shows of the query, once it has begun. */
   get slowRun(): DocumentSearch["slowRun"] | undefined {
     return this.#search?.slowRun;

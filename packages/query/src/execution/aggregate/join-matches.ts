@@ -1,7 +1,7 @@
 /**
  * Finds the matches of a join by equality, and chooses how while it runs.
  *
- *   the sub-pipeline, ──▶ probes for the keys ── they have cost half a scan ──▶ a complete table
+ *   the sub-pipeline, ──▶ probes for the keys ─── a scan should cost less ────▶ a complete table
  *   for the first         that the table lacks ◀────────── no room ────────────────────┘
  *   document
  *
@@ -28,7 +28,12 @@ import {
 } from "./match-table.ts";
 
 /** What a probe costs, in documents that a scan puts into the table in the same time. */
-const Cost = { QUERY: 50, KEY: 2, DOCUMENT: 4 } as const;
+const Cost = { QUERY: 50, KEY: 4, DOCUMENT: 2 } as const;
+/**
+ * What the remaining probes are expected to cost, as a multiple of those so far. It is bounded,
+ * because keys may repeat, and a later stage may stop reading.
+ */
+const Ahead = { UNKNOWN: 2, MIN: 1, MAX: 8 } as const;
 /** Probes through an index are not worth replacing before they have cost this much. */
 const PROBES_COST_MIN = 1024;
 /** A probe takes the keys of further documents until it has this many. */
@@ -110,7 +115,16 @@ export class JoinMatches {
     const { query, isScanning, examinedCount } = this.#rows;
     const cost = this.#cost + Cost.DOCUMENT * (examinedCount + query.examinedCount);
     if (!isScanning && (cost < PROBES_COST_MIN || isInTransaction(query.source))) return false;
-    return 2 * cost >= (await query.collectionRows());
+    return cost * (await this.#ahead()) >= (await query.collectionRows());
+  }
+
+  /** An outer query that scans its collection tells how much of its input is still to come. */
+  async #ahead(): Promise<number> {
+    const outer = this.#lookup.call.inputQuery;
+    const scan = outer?.latest;
+    if (scan?.isScan !== true || outer!.plan.limit < Infinity) return Ahead.UNKNOWN;
+    const ahead = (await outer!.collectionRows()) / Math.max(1, scan.meter.documentsExamined) - 1;
+    return Math.min(Math.max(ahead, Ahead.MIN), Ahead.MAX);
   }
 
   async #scan(): Promise<void> {

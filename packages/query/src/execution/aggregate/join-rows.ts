@@ -46,10 +46,7 @@ export class JoinRows extends ManyFields {
   readonly query: PipelineQuery;
   /** Whether that query has scanned the collection for the first outer document. */
   readonly isScanning: boolean;
-  /**
-   * Whether `read` should be given several keys. It should not if the sub-pipeline has a limit or
-   * counts, since that may read few of a key's documents.
-   */
+  /** Whether `read` should be given several keys. It should not if the sub-pipeline `mayReadFew`. */
   probesTogether: boolean;
   /** Whether the matches are other objects than the rows, and so take memory of their own. */
   readonly makesCopies: boolean;
@@ -82,11 +79,9 @@ export class JoinRows extends ManyFields {
     const { sort, skip, limit } = leading!.plan;
     const read = pathsReadBy(calls, joinedPathsOf(lookup.as, lookup.call.later));
     const own = [...side.paths, ...sort.map(({ path }) => path.names)];
-    const hasLimit = limit < Infinity || calls.some(({ name }) => name === "$limit");
     this.query = leading!;
     this.isScanning = leading!.latest?.isScan === true;
-    const readsFew = hasLimit || calls[0]?.report.method === "count";
-    this.probesTogether = !readsFew || side.path === "_id";
+    this.probesTogether = !mayReadFew(lookup) || side.path === "_id";
     this.makesCopies = read === undefined || stages.length > 0;
     this.#lookup = lookup;
     this.#side = side;
@@ -228,4 +223,14 @@ export class JoinRows extends ManyFields {
     for (const { apply } of this.#stages) decoded &&= apply(decoded, run);
     return decoded && { decoded, encoded: undefined };
   }
+}
+
+/**
+ * Whether the sub-pipeline may read few of a key's documents, because it counts or has a limit. A
+ * sort that no index serves reads them all.
+ */
+function mayReadFew({ pipeline: { leading, calls } }: Lookup): boolean {
+  if (calls[0]?.report.method === "count") return true;
+  const hasLimit = leading!.plan.limit < Infinity || calls.some(({ name }) => name === "$limit");
+  return hasLimit && leading!.latest?.sortsAllMatches !== true;
 }

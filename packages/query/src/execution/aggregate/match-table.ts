@@ -100,7 +100,9 @@ export class MatchTable {
     const row = { members, bytes, position: this.#rowCount++ };
     for (const entry of entries) {
       if (entry.rows === undefined || entry.rows.at(-1) === row) continue;
-      entry.rows.push(row);
+      // Most keys have one row, and `push` would make room for 17.
+      if (entry.rows.length === 0) entry.rows = [row];
+      else entry.rows.push(row);
       entry.rowBytes += rowBytes;
       if (entry.rowBytes <= KEY_BYTES_MAX) continue;
       entry.rows = undefined;

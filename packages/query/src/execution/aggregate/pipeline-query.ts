@@ -339,11 +339,13 @@ export class PipelineQuery extends ManyFields {
     return key === undefined ? keys : [key, ...keys];
   }
 
-  /** Estimates the number of documents in the collection. */
+  /** The number of documents in the collection, or an estimate if the store has no count. */
   async collectionRows(): Promise<number> {
     if (this.#collectionRows !== undefined) return this.#collectionRows;
     const view = await this.source.open(this.source.rule); // it reads no document
-    const rows = await view?.rows.estimate(rowRange(view.space, undefined, undefined));
+    const rows =
+      view?.rows.rowCount?.(view.space)?.rows ??
+      (await view?.rows.estimate(rowRange(view.space, undefined, undefined)));
     return (this.#collectionRows = rows ?? 0);
   }
 

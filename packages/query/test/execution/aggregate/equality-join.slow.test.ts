@@ -9,7 +9,8 @@ import {
   hostedExecutor,
 } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { PipelineQuery } from "../../../src/execution/aggregate/pipeline-query.ts";
 import { openDatabase } from "../../../src/index.ts";
 import { newStorage } from "../../fixture.ts";
 
@@ -210,6 +211,30 @@ test("a join probes each of a few keys once, and reads the collection for many k
   expect(many).toMatchObject({ method: "hash", documentsReturned: 3000 });
   expect(many.keysExamined).toBeLessThan(600);
 });
+
+test("a join of a whole collection reads the other one once its probes show that they will cost more", () =>
+  withShop(true, async ({ orders, customers }) => {
+    await customers.insertMany(times(2000, (n) => ({ _id: n, number: n })));
+    await orders.insertMany(times(20_000, (n) => ({ _id: n, customer: n % 2000 })));
+    await orders.createIndex("customer");
+    const $lookup = { from: "orders", localField: "number", foreignField: "customer", as: "all" };
+
+    const join = await joinOf(customers, [{ $lookup }, { $count: "n" }]);
+
+    expect(join.method).toBe("hash");
+    expect(join.keysExamined).toBeLessThan(1500);
+  }));
+
+test("a join with a limit probes many keys at once if no index serves its sort", () =>
+  withShop(true, async (shop) => {
+    await fill(shop, 40);
+    const pipeline = [{ $sort: { country: 1 } }, { $limit: 1 }];
+    using found = vi.spyOn(PipelineQuery.prototype, "found");
+
+    await shop.orders.aggregate([{ $lookup: { ...WITH_CUSTOMER.$lookup, pipeline } }]).toArray();
+
+    expect(found.mock.calls.length).toBeLessThan(10);
+  }));
 
 test("a join's table holds only the paths that are read, and probes go on if it has no room", () =>
   withShop(true, async (shop) => {
