@@ -251,7 +251,7 @@ export class RankedRun implements ObservedQuery {
     const plan = this.describePlan();
     const figures = { keysExamined, documentsExamined, documentsReturned, timeMs };
     call.query = { plan, rejectedPlans: [], isCached: false, ...figures } satisfies Explanation;
-    if (!isSlow(source, meter)) return;
+    if (call.isUnlisted || !isSlow(source, meter)) return;
     const conditions = filter === undefined ? "" : ` filter ${shapeOf(filter.filter, [])}`;
     const shape = `${call.name}(${names.join(", ")})${conditions}`;
     const text = textOfStage(call.name, names, filter?.filter);

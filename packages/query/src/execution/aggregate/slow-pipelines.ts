@@ -17,6 +17,7 @@ import {
   printExpression,
 } from "../../plans/query-text.ts";
 import type { Pipeline } from "./pipeline.ts";
+import { RANKED_STAGES } from "./ranked-stages.ts";
 import { type GivenStage, JOIN_STAGE, type PipelineContext, type PipelineSource } from "./stage.ts";
 
 /** So many stages fill the text, and the others are not visited. */
@@ -32,8 +33,8 @@ const NAMES: ReadonlySet<string> = new Set(
 );
 
 /**
- * Makes the run list the pipeline when it ends, if it was slow. The leading query is then not listed
- * by itself, but gives the entry its plan, its example and its advice on indexes.
+ * Makes the run list the pipeline when it ends, if it was slow. The leading query or search is then
+ * not listed by itself, but gives the entry its plan, its example and its advice on indexes.
  *
  * @param given The stages as they were written, with a final `$out` or `$merge`.
  */
@@ -49,7 +50,8 @@ export function listIfSlow(
   // A pipeline that is only a query or a search is listed as such.
   const writes = given.some(({ name }) => name === "$out" || name === "$merge");
   if (source.slowQueries === undefined || (!writes && calls.length <= Number(!leading))) return;
-  leading?.leaveUnlisted();
+  if (leading === undefined) calls[0]!.isUnlisted = true;
+  else leading.leaveUnlisted();
   run.onClose = () => {
     const { meter } = run;
     if (!isSlow(source, meter)) return;
@@ -99,6 +101,7 @@ class StagePrinter {
     if (name === "$match") return this.#filter(operand);
     if (name === "$sort")
       return members(([, order]) => (order === 1 || order === -1 ? `${order}` : "?"));
+    if (Object.hasOwn(RANKED_STAGES, name)) return members(() => "?");
     if (name === "$facet") return members(([, stages]) => this.#pipeline(stages));
     if (!WITH_PIPELINES.has(name))
       return OF_EXPRESSIONS.has(name) ? printExpression(operand, true) : "?";

@@ -149,6 +149,10 @@ export class StageCall extends Call {
   query: Explanation | undefined;
   /** Set by a stage that can run on a list of decoded documents. */
   decoded: DecodedStage | undefined;
+  /** The calls between the pipeline's query and this one. */
+  earlier: readonly StageCall[] = [];
+  /** Set for a search that the list of slow queries shows as part of its pipeline. */
+  isUnlisted = false;
   /** For a `$lookup`, the calls of `following`, once the whole pipeline has been compiled. */
   later: readonly StageCall[] = [];
   /** For a `$lookup` that directly follows the pipeline's query, that query. */

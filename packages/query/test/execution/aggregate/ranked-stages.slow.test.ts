@@ -87,6 +87,17 @@ test("a search counts as a read of its index, and its line among the slow querie
     );
   }));
 
+test("a pipeline with stages after its search is listed once among the slow queries", () =>
+  withThings(async ({ executor, things }) => {
+    await things.aggregate([{ $search }, { $count: "n" }]).toArray();
+
+    const { queries } = await executor.execute({ type: "slowQueries" }, {});
+
+    expect(queries.map(({ text, plan }) => `${text}: ${plan}`)).toEqual([
+      "[{$search: {searchBox: ?}}, {$count: ?}]: index words",
+    ]);
+  }));
+
 test("a sort or a facet reads no further documents if the index has the values of its field", () =>
   withThings(async ({ executor }) => {
     const examinedBy = async (options: object): Promise<number> => {
