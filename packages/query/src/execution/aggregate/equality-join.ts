@@ -178,6 +178,8 @@ async function* joined(input: OfferedStream, parts: Parts): Stream {
       let result = joinAtOnce(document);
       if (result === undefined) {
         await matches.load(documents, position);
+        // Otherwise a sink would get none of the remaining documents of this batch.
+        if (!output.isEmpty) yield output.take();
         result = joinAtOnce(document);
       }
       if (result === undefined) yield* addedTo(output, plain(streamOf(document)));

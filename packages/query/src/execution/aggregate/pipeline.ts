@@ -120,8 +120,10 @@ export async function compilePipeline(
   for (const [position, { name, operand, at }] of left.entries()) {
     await within.run.wait();
     const checked = HOLDS_QUERIES.has(name) ? operand : readExpression(operand, at);
-    calls.push(new StageCall({ name, operand: checked, at }, within, left.slice(position + 1)));
-    stages.push(await STAGES.get(name)!(calls.at(-1)!));
+    const call = new StageCall({ name, operand: checked, at }, within, left.slice(position + 1));
+    call.earlier = [...calls];
+    calls.push(call);
+    stages.push(await STAGES.get(name)!(call));
   }
   linkJoins(calls, query);
   if (query !== undefined) query.need = needOf(calls);

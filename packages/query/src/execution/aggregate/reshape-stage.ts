@@ -6,6 +6,7 @@ import { reshapingOf } from "../../language/expression/reshape.ts";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
 import { PathReader, type Paths, WALKED_BYTES_MAX } from "../../language/stored/path-reader.ts";
 import { readsStoredBytes } from "../../language/stored/work-limit.ts";
+import { collecting } from "./collecting.ts";
 import { MemberReplacer } from "./encoded-parts.ts";
 import { type DecodedStage, passingOn } from "./passing-on.ts";
 import { type Stage, type StageCall, mapped } from "./stage.ts";
@@ -18,9 +19,13 @@ export function reshapeStage(call: StageCall): Stage {
   const { evaluate } = reshaping;
   const { paths, steps, within, run } = call;
   const reshape: Reshape = (root) => evaluate(new Evaluation(root, within.scope)) as AnyDocument;
+  const keptPaths = "keptPaths" in reshaping ? reshaping.keptPaths : undefined;
+  // The decoded members are a plain object, which would move a name such as "7" to the front.
+  const keepsOrder = keptPaths?.every(([name]) => !/^\d/u.test(name!)) === true;
+  const inputPaths = paths && keepsOrder ? [...paths, ...keptPaths] : undefined;
   const change =
     "keptPaths" in reshaping
-      ? building(call, reshape, reshaping.keptPaths)
+      ? building(call, reshape, inputPaths)
       : patching(call, reshape, reshaping.changedNames);
   const apply: DecodedStage["apply"] = (some, evaluation) =>
     some.map((document) => {
@@ -28,15 +33,13 @@ export function reshapeStage(call: StageCall): Stage {
       evaluation.spend(steps);
       return evaluate(evaluation) as AnyDocument;
     });
-  const keptPaths = "keptPaths" in reshaping ? reshaping.keptPaths : undefined;
-  return passingOn(call, (input) => mapped(input, run, change), { paths, keptPaths, apply });
+  const stage = passingOn(call, (input) => mapped(input, run, change), { paths, keptPaths, apply });
+  return inputPaths === undefined ? stage : collecting(call, stage, inputPaths, apply);
 }
 
-/** Encodes the whole result. @param keptPaths `undefined` if the stage keeps members that it does not name. */
-function building({ paths, run, at }: StageCall, reshape: Reshape, keptPaths?: Paths): Change {
-  // The decoded members are a plain object, which would move a name such as "7" to the front.
-  const keepsOrder = keptPaths?.every(([name]) => !/^\d/u.test(name!)) === true;
-  const reader = paths && keepsOrder ? new PathReader([...paths, ...keptPaths]) : undefined;
+/** Encodes the whole result. @param inputPaths `undefined` if the stage needs whole documents. */
+function building({ run, at }: StageCall, reshape: Reshape, inputPaths?: Paths): Change {
+  const reader = inputPaths && new PathReader(inputPaths);
   return (document) => run.read(document, reader, (root) => run.encode(reshape(root), at));
 }
 

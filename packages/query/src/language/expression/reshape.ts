@@ -93,10 +93,18 @@ const STAGES: ReadonlyMap<string, (call: Call) => Reshaping> = new Map([
 class Shape {
   /** `true` and `false`: the member is included or excluded. */
   readonly members = new Map<string, Shape | Evaluator | boolean>();
+  /** The members that have a shape or an expression, and the position of each name among them. */
+  readonly changed: { readonly name: string; readonly rule: Shape | Evaluator }[] = [];
+  readonly positions = new Map<string, number>();
   /** Whether an expression stands here or below. */
   isComputed = false;
   /** What the expressions here cost together, on small values. */
   steps = 0;
+
+  addMember(name: string, rule: Shape | Evaluator | boolean): void {
+    this.members.set(name, rule);
+    if (typeof rule !== "boolean") this.positions.set(name, this.changed.push({ name, rule }) - 1);
+  }
 }
 
 /** What becomes of the members that a stage does not name. */
@@ -143,7 +151,7 @@ function project(call: Call): Reshaping {
     if (kinds.size > 1) throw mixed(call, value);
   }
   const others = othersOf(shape, kinds, call);
-  if (!shape.members.has("_id")) shape.members.set("_id", true);
+  if (!shape.members.has("_id")) shape.addMember("_id", true);
   return applying(shape, others);
 }
 
@@ -226,10 +234,10 @@ function add(
     shape.isComputed ||= typeof leaf !== "boolean";
     if (isLast) break;
     const next = existing ?? new Shape();
-    shape.members.set(name, next);
+    if (existing === undefined) shape.addMember(name, next);
     shape = next;
   }
-  shape.members.set(names.at(-1)!, typeof leaf === "boolean" ? leaf : leaf.evaluate);
+  shape.addMember(names.at(-1)!, typeof leaf === "boolean" ? leaf : leaf.evaluate);
   if (typeof leaf !== "boolean") shape.steps += leaf.steps;
 }
 
@@ -282,18 +290,39 @@ function applyToMembers(
   run: Evaluation,
 ): Value {
   run.spend(shape.steps + shape.members.size + entries.length);
-  const members = new Map<string, Value>();
-  for (const [name, value] of entries) {
+  const { changed } = shape;
+  const values = changedValues(shape, others, entries, run);
+  const builder = new DocumentBuilder();
+  for (const entry of entries) {
+    const name = entry[0];
     const rule = shape.members.get(name);
     const stays = others === "kept" ? rule !== false : rule === true || rule instanceof Shape;
-    if (stays) members.set(name, value);
+    if (!stays) continue;
+    const value =
+      rule === undefined || rule === true ? entry[1] : values[shape.positions.get(name)!];
+    if (value !== undefined) builder.add(name, value);
   }
-  for (const [name, rule] of shape.members) {
-    if (rule instanceof Shape)
-      members.set(name, applyToValue(rule, others, members.get(name), run));
-    else if (typeof rule === "function") members.set(name, run.weigh(rule(run)));
-  }
-  const builder = new DocumentBuilder();
-  for (const [name, value] of members) if (value !== undefined) builder.add(name, value);
+  // A member that was added above keeps its place.
+  for (let at = 0; at < changed.length; at++)
+    if (values[at] !== undefined) builder.add(changed[at]!.name, values[at]!);
   return builder.document;
+}
+
+/** Computes the new value of each member of `shape.changed`. */
+function changedValues(
+  { changed, positions }: Shape,
+  others: Others,
+  entries: readonly [string, DocumentValue][],
+  run: Evaluation,
+): Value[] {
+  let old: Value[] | undefined;
+  return changed.map(({ rule }, at) => {
+    if (!(rule instanceof Shape)) return run.weigh(rule(run));
+    if (old === undefined) {
+      old = [];
+      for (const entry of entries)
+        if (positions.has(entry[0])) old[positions.get(entry[0])!] = entry[1];
+    }
+    return applyToValue(rule, others, old[at], run);
+  });
 }

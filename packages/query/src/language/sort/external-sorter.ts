@@ -2,6 +2,7 @@ import {
   type AnyDocument,
   ByteReader,
   ByteWriter,
+  type DocumentObject,
   type DocumentValue,
   Double,
   ListedObject,
@@ -443,17 +444,23 @@ function decodeMeta(bytes: Uint8Array): DocumentMeta {
 export function sizeOf(value: DocumentValue | SortKey): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null) return 0;
+  if (value.constructor === Object) return sizeOfMembers(value as DocumentObject);
   if (value instanceof Uint8Array) return 100 + value.length;
   if (Array.isArray(value)) return 56 + sizeOfAll(value);
   if (isDate(value)) return 56;
   const lists = ListedObject.listsOf(value);
   if (lists !== undefined)
     return 64 * lists.names.length + sizeOfAll(lists.names) + sizeOfAll(lists.values);
-  const members = value instanceof Map ? value : Object.entries(value);
+  if (!(value instanceof Map)) return sizeOfMembers(value as DocumentObject);
   let bytes = 56;
-  for (const [name, member] of members as Iterable<[string, DocumentValue]>) {
-    bytes += 80 + name.length + sizeOf(member);
-  }
+  for (const [name, member] of value) bytes += 80 + name.length + sizeOf(member);
+  return bytes;
+}
+
+/** `Object.entries` takes several times as long as this loop. */
+function sizeOfMembers(object: DocumentObject): number {
+  let bytes = 56;
+  for (const name in object) bytes += 80 + name.length + sizeOf(object[name]!);
   return bytes;
 }
 

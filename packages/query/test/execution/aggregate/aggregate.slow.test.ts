@@ -280,7 +280,7 @@ test("$bucketAuto keeps zeros together, which no granularity rounds up", () =>
 test("a step tells what its query holds of the documents, whatever it gives of them", () =>
   withThings(async ({ executor }) => {
     const projection = { _id: 1 };
-    const pipeline = [{ $project: projection }];
+    const pipeline = [{ $unset: "text" }];
 
     for (const found of [
       await executor.execute({ type: "find", collection: "things", query: { projection } }, {}),

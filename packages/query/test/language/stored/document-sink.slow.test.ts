@@ -95,6 +95,8 @@ function drawPipeline(random: Random): object[] {
     [{ $group: { _id: expression(), ...inputs } }],
     [{ $group: { _id: null, ratio: { $max: { $divide: [1, field()] } } } }],
     [{ $count: "n" }],
+    [{ $project: { _id: pick(random, [0, 1]), [pick(random, ["a", "a.x", "7"])]: 1, c: field() } }],
+    [{ $replaceWith: { ratio: { $divide: [1, field()] } } }, unwind(), { $limit: 2 }],
     [{ $sortByCount: field() }],
     [{ $set: { 7: field(), [pick(random, ["_id", "c", "a.x"])]: expression(), b: field() } }],
     [{ $sort: { [path()]: pick(random, [1, -1]) } }, { $limit: 1 + random.below(5) }],
@@ -186,6 +188,30 @@ test("a $group behind $unwind, $set and $match reads no document outside its pag
     expect(read).not.toHaveBeenCalled();
     expect(groups).toMatchObject([{ sum: 1336 }, { sum: 1332 }, { sum: 1332 }]);
     expect(stages.map((stage) => stage.documentsReturned)).toEqual([2000, 2000, 1000, 3]);
+  }));
+
+test("a final $project takes most documents in their pages, keeps their order, and counts each once", () =>
+  withThings(ORDERS, false, async (things) => {
+    const pipeline = [{ $unwind: "$items" }, { $project: { count: "$items.count" } }];
+    using read = vi.spyOn(PipelineRun.prototype, "read");
+
+    const found = await things.aggregate(pipeline).toArray();
+    const readCount = read.mock.calls.length;
+    const { stages } = await things.aggregate(pipeline).explain();
+
+    expect(found).toEqual(ORDERS.flatMap(({ _id }) => [1, 2].map((count) => ({ _id, count }))));
+    expect(readCount).toBeLessThan(found.length / 2);
+    expect(stages.map((stage) => stage.documentsReturned)).toEqual([2000, 2000]);
+  }));
+
+test("a $project returns the results before a document that makes it fail", () =>
+  withThings(ORDERS, false, async (things) => {
+    const list = [{ $divide: [1, { $subtract: ["$_id", 5] }] }];
+    const first = (count: number): Promise<unknown[]> =>
+      things.aggregate([{ $project: { list } }, { $unwind: "$list" }, { $limit: count }]).toArray();
+
+    expect(await first(5)).toHaveLength(5);
+    await expect(first(6)).rejects.toThrow("zero");
   }));
 
 test.each([undefined, { locale: "en", strength: 2 }])(

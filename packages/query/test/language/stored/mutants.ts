@@ -12,6 +12,14 @@ export const mutants = [
     tests: { [SINKS]: "where a field is missing" },
   },
   {
+    id: "stored.collected-results-come-late",
+    breaks: "a $project returns the documents that it took in their pages out of order",
+    file: `${SOURCES}/execution/aggregate/collecting.ts`,
+    find: "if (this.#bytes > 0) yield* this.#collected();",
+    replace: "if ((await next).done === true) yield* this.#collected();",
+    tests: { [SINKS]: "a final" },
+  },
+  {
     id: "stored.slot-keeps-previous-value",
     breaks: "a document that lacks a field is grouped with the value at the previous one's offset",
     file: `${SOURCES}/language/stored/slots.ts`,
