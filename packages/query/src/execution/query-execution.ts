@@ -377,7 +377,7 @@ export class QueryExecution extends ManyFields implements Turns {
     if (indexSearch !== undefined || need === "count") return undefined;
     if (sort.length > 0 && limit < Infinity)
       return {
-        take: (bytes, from, to, position) => this.#dropLate?.(bytes, from, to, position) === true,
+        take: (...offered) => this.#dropLate?.(...offered) === true,
         paths: sort.map(({ path }) => path.names),
         onlyDrops: true,
       };
@@ -580,9 +580,10 @@ export class QueryExecution extends ManyFields implements Turns {
       () => offered,
     );
     const feed = feeding(sink, scope, this.#source.sortSpace.budget);
-    return (bytes, from, to, position) => {
+    // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each row
+    return (bytes, from, to, position, lengthsAt) => {
       offered = position;
-      return feed(bytes, from, to);
+      return feed(bytes, from, to, lengthsAt);
     };
   }
 

@@ -132,10 +132,14 @@ export class FilterFirstReader implements RowReader {
     const drop = dropping?.take;
     const last = numberOfEntry(this.#last!);
     const sign = this.#plan.isReverse ? -1 : 1;
-    const take: Sink["take"] = (bytes, from, to, position) => {
+    // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each row
+    const take: Sink["take"] = (bytes, from, to, position, lengthsAt) => {
       const distance = sign * (position! - last);
       // The query's sink counts what it drops, so it must not see a document that was read in order.
-      if (distance === 0 || (distance > 0 && drop?.(bytes, from, to) !== true))
+      if (
+        distance === 0 ||
+        (distance > 0 && drop?.(bytes, from, to, undefined, lengthsAt) !== true)
+      )
         marks.add(position!);
       return true;
     };

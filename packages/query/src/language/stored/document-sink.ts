@@ -2,9 +2,10 @@ import { type AnyDocument } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
 import { type Evaluation, type ExpressionScope } from "../expression/evaluation.ts";
 import { type ExternalSorter, sizeOf } from "../sort/external-sorter.ts";
-import { sortKeyOf } from "../sort/sort-key.ts";
+import { type SortKey, sortKeyOf } from "../sort/sort-key.ts";
 import { type SortSpec } from "../sort/sort-spec.ts";
 import { PathReader, type Paths } from "./path-reader.ts";
+import { SlotSortKeys } from "./slot-sort-keys.ts";
 import { DocumentSlots, type Slot } from "./slots.ts";
 import { TrialEvaluation, WorkLimit } from "./work-limit.ts";
 
@@ -102,15 +103,23 @@ export function droppingLate(
   // A string `_id` is not in the page. So where the `_id` only breaks ties, the other fields decide, and ties are not dropped.
   const breaksTies = sort.length > 1 && sort.at(-1)!.path.text === "_id";
   const fields = breaksTies ? sort.slice(0, -1) : sort;
+  const isLate = (key: SortKey): boolean => {
+    const last = breaksTies ? undefined : position?.();
+    return sorter()?.isTooLate(last === undefined ? key : [...key, last]) === true;
+  };
+  const keys = new SlotSortKeys(fields);
   return {
     paths: fields.map(({ path }) => path.names),
+    inPlace: {
+      slots: keys.slots,
+      begin: () => undefined,
+      prepare: (run) => isLate(keys.read(run)),
+    },
     prepare: (documents, run) =>
       documents.every((document) => {
         // `$unwind` may have made many copies, and a collation key takes much longer than decoding its string.
         if (documents.length > 1 || sort[0]!.collation !== undefined) run.spend(sizeOf(document));
-        const key = sortKeyOf(document, fields);
-        const last = breaksTies ? undefined : position?.();
-        return sorter()?.isTooLate(last === undefined ? key : [...key, last]) === true;
+        return isLate(sortKeyOf(document, fields));
       }),
     commit: () => undefined,
   };

@@ -301,6 +301,16 @@ test("a sort with a limit is given few of the documents that come too late, also
     },
   ));
 
+test("a sort with a limit drops documents without decoding them", () =>
+  withThings(ORDERS, false, async (things) => {
+    using read = vi.spyOn(PathReader.prototype, "read");
+
+    const found = await things.find({ sort: { total: -1 }, limit: 2 }).toArray();
+
+    expect(found).toMatchObject([{ total: 999 }, { total: 998 }]);
+    expect(read).not.toHaveBeenCalled();
+  }));
+
 test("$sampleRate and $rand draw once for each document", () =>
   withThings(ORDERS, false, async (things) => {
     const half = { $lt: [{ $rand: {} }, 0.5] };
