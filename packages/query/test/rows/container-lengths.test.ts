@@ -11,6 +11,7 @@ import { hostedExecutor } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { checkLengths } from "../../src/engine/inspect/check-lengths.ts";
 import { memberAt } from "../../src/language/stored/encoded-values.ts";
+import { PathReader } from "../../src/language/stored/path-reader.ts";
 import { Insertion, documentRow, nextRow } from "../../src/rows/document-input.ts";
 import {
   decodeDocumentRow,
@@ -94,6 +95,19 @@ test("a walk with a row's lengths finds each member at the same offset as one wi
   expect([sequenceOf(row), decodeDocumentRow(row).version]).toEqual([999, 300]);
   for (const name of [...Object.keys(WIDE), "absent"].map((each) => encodeUtf8(each)))
     expect(memberAt(row, start, name, lengthsStart(row, 0))).toBe(memberAt(row, start, name));
+});
+
+test("a PathReader jumps over the containers that it does not read, also behind one that it reads", () => {
+  const fields = { a: LIST, b: { list: LIST, last: 1 }, c: LIST, d: 2 };
+  const row = documentRow(1, "a", encodeDocument(fields), TARGET);
+  const start = documentStart(row);
+  // A walk through `c` would now fail.
+  row.fill(0xc1, memberAt(row, start, encodeUtf8("c")) + 1, row.length - 3);
+  const reader = new PathReader([["b", "last"], ["d"]]);
+
+  const found = reader.readInPlace(row, start, row.length, lengthsStart(row, 0));
+
+  expect(found).toEqual({ b: { last: 1 }, d: 2 });
 });
 
 test("a flipped bit in a row's lengths, or a row that is cut short, gives QUERY_DAMAGED_ROW", () => {

@@ -73,8 +73,8 @@ export function feeding(
 function preparingDecoded(sink: DocumentSink, run: Evaluation, work: WorkLimit): Feed {
   const reader = new PathReader(sink.paths);
   const only: AnyDocument[] = [{}];
-  return (bytes, from, to) => {
-    const document = reader.readInPlace(bytes, from, to);
+  return (bytes, from, to, lengthsAt) => {
+    const document = reader.readInPlace(bytes, from, to, lengthsAt);
     if (!work.spend(reader.decodedBytes) || document === undefined) return false;
     only[0] = document;
     return sink.prepare(only, run);

@@ -6,16 +6,19 @@ import {
   decodeExactAt,
   decodeUtf8,
   encodeUtf8,
+  isContainerToken,
   setMember,
 } from "@kvs/codec/internal";
 import { indexOfName } from "../document-path.ts";
 import {
+  LENGTH_BYTES,
   contentAt,
   countAt,
   isArrayToken,
   isNameAt,
   isObjectToken,
   nameEnd,
+  recordedLength,
   valueEnd,
 } from "./encoded-values.ts";
 import type { Slot } from "./slots.ts";
@@ -45,6 +48,8 @@ export class PathReader {
   #position = 0;
   /** How many more bytes of the current document may be decoded. */
   #bytesLeft = 0;
+  /** The `lengthsAt` of the current document (encoded-values.ts). */
+  #lengthsAt = 0;
 
   /** @param nested As `MemberNames.nested`. */
   constructor(paths: Paths, nested?: ReadonlySet<string>) {
@@ -70,6 +75,16 @@ export class PathReader {
     to: number,
     found: Record<string, DocumentValue>,
   ): DocumentObject | undefined {
+    this.#lengthsAt = from;
+    return this.#readDocument(bytes, from, to, found);
+  }
+
+  #readDocument(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    found: Record<string, DocumentValue>,
+  ): DocumentObject | undefined {
     this.#bytesLeft = SHORT_DOCUMENT_BYTES;
     if (to - from > WALKED_BYTES_MAX) return undefined;
     this.#readMembers(bytes, from, this.#root, found);
@@ -77,8 +92,14 @@ export class PathReader {
   }
 
   /** As `read`, without the row's key. So it also gives up if it needs a string `_id`, which is only there. */
-  readInPlace(bytes: Uint8Array, from: number, to: number): DocumentObject | undefined {
-    const found = this.read(bytes, from, to, {});
+  readInPlace(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    lengthsAt: number = from,
+  ): DocumentObject | undefined {
+    this.#lengthsAt = lengthsAt;
+    const found = this.#readDocument(bytes, from, to, {});
     return this.#readsId && found?.["_id"] === undefined ? undefined : found;
   }
 
@@ -91,11 +112,16 @@ export class PathReader {
     let at = contentAt(bytes, from);
     // Nothing follows the root, so its walk ends with the last member that is wanted.
     let wanted = branch === this.#root ? branch.members.length : -1;
+    let next = branch === this.#root ? this.#lengthsAt : from;
     for (let left = countAt(bytes, from); left > 0 && wanted !== 0; left--) {
       const valueAt = nameEnd(bytes, at);
       const member = branch.find(bytes, contentAt(bytes, at), valueAt);
+      const isRecorded = next < from && isContainerToken(bytes[valueAt]!);
+      if (isRecorded) next += LENGTH_BYTES;
       if (member === undefined) {
-        at = valueEnd(bytes, valueAt);
+        at = isRecorded
+          ? valueAt + recordedLength(bytes, next - LENGTH_BYTES)
+          : valueEnd(bytes, valueAt);
         continue;
       }
       setMember(found, member.name, this.#readValue(bytes, valueAt, member));
