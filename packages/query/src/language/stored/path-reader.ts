@@ -69,22 +69,15 @@ export class PathReader {
    *
    * @returns `undefined` if that would take too long for one turn. `found` is of no use then.
    */
+  // oxlint-disable-next-line eslint/max-params -- an object would be made for each scanned row
   read(
     bytes: Uint8Array,
     from: number,
     to: number,
     found: Record<string, DocumentValue>,
+    lengthsAt: number = from,
   ): DocumentObject | undefined {
-    this.#lengthsAt = from;
-    return this.#readDocument(bytes, from, to, found);
-  }
-
-  #readDocument(
-    bytes: Uint8Array,
-    from: number,
-    to: number,
-    found: Record<string, DocumentValue>,
-  ): DocumentObject | undefined {
+    this.#lengthsAt = lengthsAt;
     this.#bytesLeft = SHORT_DOCUMENT_BYTES;
     if (to - from > WALKED_BYTES_MAX) return undefined;
     this.#readMembers(bytes, from, this.#root, found);
@@ -98,8 +91,7 @@ export class PathReader {
     to: number,
     lengthsAt: number = from,
   ): DocumentObject | undefined {
-    this.#lengthsAt = lengthsAt;
-    const found = this.#readDocument(bytes, from, to, {});
+    const found = this.read(bytes, from, to, {}, lengthsAt);
     return this.#readsId && found?.["_id"] === undefined ? undefined : found;
   }
 

@@ -308,7 +308,7 @@ test("a sort with a limit drops documents without decoding them", () =>
     const found = await things.find({ sort: { total: -1 }, limit: 2 }).toArray();
 
     expect(found).toMatchObject([{ total: 999 }, { total: 998 }]);
-    expect(read).not.toHaveBeenCalled();
+    expect(read.mock.calls.length).toBe(0);
   }));
 
 test("$sampleRate and $rand draw once for each document", () =>
