@@ -142,12 +142,18 @@ function stepOf(page: PageView, probe: Probe): Step {
   return { count: entries + 1, slot: findChild(page, probe) + 1 };
 }
 
-/** Rows under a page, by its distance from the leaves: as many as the pages seen have on average. */
+/**
+ * Rows under a page, by its distance from the leaves: as many as the pages seen have on average.
+ *
+ * @param ways The first two lead to the range's ends. Their leaves count only if there are no
+ *   others, because they may hold mostly rows of another size, such as an index's entries.
+ */
 function subtreeRows(ways: readonly Way[]): number[] {
   const sizes: number[] = [];
   const height = Math.min(...ways.map(({ length }) => length));
   for (let level = 0; level < height; level++) {
-    const steps = ways.map((way) => way[way.length - 1 - level]!);
+    const typical = level === 0 && ways.length > 2 ? ways.slice(2) : ways;
+    const steps = typical.map((way) => way[way.length - 1 - level]!);
     const total = steps.reduce((sum, { count }) => sum + count, 0);
     sizes.push((total / steps.length) * (sizes[level - 1] ?? 1));
   }

@@ -55,6 +55,17 @@ test("a range that crosses from one interior page into the next is estimated lik
   expect(found.filter((count) => Math.abs(count - width) > width / 4)).toEqual([]);
 });
 
+test("the short rows next to a range of long rows do not raise its estimate", async () => {
+  const tree = new TestTree(new MemoryPages({ frames: 4000, hasTwins: false }));
+  const [from, to] = [1000, 4000];
+  for (let number = 0; number < 5000; number++)
+    tree.insert(key(number), 1, new Uint8Array(number >= from && number < to ? 400 : 0));
+
+  const found = await estimate(tree, from - 20, to + 20);
+
+  expect(Math.abs(found / (to - from) - 1)).toBeLessThan(0.2);
+});
+
 test("inside one leaf it is exact, and nothing lies in an empty range", async () => {
   const tree = new TestTree(new MemoryPages());
   expect(await estimate(tree, 0, 100)).toBe(0);
