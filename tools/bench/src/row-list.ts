@@ -430,6 +430,17 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   ...overloadRows("scans"),
   ...overloadRows("updates"),
   ...prefixed(
+    "stress.hot-document.",
+    {
+      "at-commit": "an insert and an $inc with atCommit",
+      "get-for-update": "getForUpdate and put",
+      get: "get and put",
+    },
+    "transactions of 64 callers on one row, with nodes 2 ms apart and syncs of 3 ms: ",
+  ),
+  "stress.hot-queue.claims":
+    "sorted findOneAndUpdate by 64 callers of MongoDB's driver, with nodes 30 ms apart",
+  ...prefixed(
     "volume.",
     {
       scan: "a scan of the first 50,000 orders",

@@ -39,11 +39,8 @@ export class Mongod {
     folder: string,
     ...more: readonly string[]
   ): Promise<Mongod | string> {
-    const program = process.env["MONGOD_PROGRAM"] ?? "mongod";
-    const version = /v(\d\S+)/.exec(String(spawnSync(program, ["--version"]).stdout))?.[1];
-    if (version === undefined) {
-      return `"${program}" does not run: put MongoDB 8 on the path or name its mongod in MONGOD_PROGRAM (micromamba create -p DIR -c conda-forge mongodb)`;
-    }
+    const { program, version } = findProgram();
+    if (version === undefined) return missingText(program);
     mkdirSync(folder, { recursive: true });
     const port = await freePort();
     const place = ["--dbpath", folder, "--bind_ip", "127.0.0.1", "--port", String(port)];
@@ -54,6 +51,12 @@ export class Mongod {
     server.once("exit", () => process.off("exit", reap));
     await untilListening(server);
     return new Mongod(server, port, version);
+  }
+
+  /** Returns why no server can be started, or `undefined` if one can. */
+  static whyMissing(): string | undefined {
+    const { program, version } = findProgram();
+    return version === undefined ? missingText(program) : undefined;
   }
 
   get pid(): number {
@@ -77,6 +80,17 @@ export class Mongod {
       await once(server, "exit");
     }
   }
+}
+
+/** The version is `undefined` if the program does not run. */
+function findProgram(): { readonly program: string; readonly version: string | undefined } {
+  const program = process.env["MONGOD_PROGRAM"] ?? "mongod";
+  const version = /v(\d\S+)/.exec(String(spawnSync(program, ["--version"]).stdout))?.[1];
+  return { program, version };
+}
+
+function missingText(program: string): string {
+  return `"${program}" does not run: put MongoDB 8 on the path or name its mongod in MONGOD_PROGRAM (micromamba create -p DIR -c conda-forge mongodb)`;
 }
 
 async function freePort(): Promise<number> {

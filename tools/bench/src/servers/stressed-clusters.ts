@@ -26,9 +26,8 @@ export interface StressedCluster extends AsyncDisposable {
 
 export async function startKvs(folder: string): Promise<StressedCluster> {
   const file = join(folder, "sync-ms");
-  const variables = { NODE_OPTIONS: `--import=${SLOW_SYNCS}`, SLOW_SYNCS_FILE: file };
   const cluster = await KvsCluster.start(folder, false, (data, ...flags) =>
-    KvsServer.startWith(data, variables, ...flags),
+    KvsServer.startWith(data, slowSyncVariables(file), ...flags),
   );
   const database = await connect(cluster.url("app"));
   return {
@@ -47,6 +46,11 @@ export async function startKvs(folder: string): Promise<StressedCluster> {
       await cluster.kill();
     },
   };
+}
+
+/** The environment of a server whose syncs are late by as many milliseconds as this file says. */
+export function slowSyncVariables(file: string): NodeJS.ProcessEnv {
+  return { NODE_OPTIONS: `--import=${SLOW_SYNCS}`, SLOW_SYNCS_FILE: file };
 }
 
 /** Why etcd cannot take part on this machine; `undefined` if it can. */

@@ -1,5 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { Mongod } from "@kvs/oracle-tool/mongod";
+import {
+  type HotTransactionRates,
+  runHotTransactions,
+  runSortedClaims,
+} from "../measures/hot-document.ts";
 import { type OverloadKind, measureOverload } from "../measures/overload.ts";
 import { runStarvedNodes, whyNoCpuLimit } from "../measures/starved-nodes.ts";
 import { type StressResult, runPauses, runSlowDisks, runSlowFailover } from "../measures/stress.ts";
@@ -42,10 +48,10 @@ const OF_WRITES: readonly Figure<StressResult>[] = [
   { name: "p50-ms", unit: "ms", better: "less", read: (result) => result.p50Ms },
 ];
 
-/** Servers at their default settings on slow disks, with pauses, with little CPU time and with too much load. */
+/** Servers at their default settings on slow disks, with pauses, with little CPU time, with too much load, and far apart. */
 export const stressSuite: Suite = {
   name: "stress",
-  description: "default settings under slow disks, pauses, CPU limits and overload, beside etcd",
+  description: "default settings under slow disks, pauses, CPU limits, overload and hot documents",
   measures: [
     ...[200, 400, 1000].flatMap((syncMs) =>
       besideEtcd(`sync-${syncMs}`, OF_WRITES, (cluster, context) =>
@@ -71,11 +77,12 @@ export const stressSuite: Suite = {
       },
     ]),
     ...(["puts", "scans", "updates"] as const).flatMap(overloadRows),
+    ...hotDocumentRows(),
   ],
 };
 
 function minutes(count: number, { isQuick }: RunContext): number {
-  return isQuick ? 1000 : count * 60_000;
+  return isQuick ? 1000 : Math.round(count * 60_000);
 }
 
 function overloadRows(kind: OverloadKind): Measure[] {
@@ -85,6 +92,28 @@ function overloadRows(kind: OverloadKind): Measure[] {
     { name: "of-peak", unit: "%", better: "more", read: (result) => 100 * result.successShare },
     { name: "recovery-ms", unit: "ms", better: "less", read: (result) => result.recoveryMs },
   ]);
+}
+
+function hotDocumentRows(): Measure[] {
+  const transactions: Run<HotTransactionRates> = {
+    start: (context, folder) => runHotTransactions(folder, minutes(1 / 6, context)),
+  };
+  const claimsOn = (system: "kvs" | "mongodb"): Run<number> => ({
+    start: (context, folder) => runSortedClaims(system, folder, minutes(1 / 6, context)),
+  });
+  const mongodb = { ...claimsOn("mongodb"), whyNot: () => Mongod.whyMissing() };
+  return [
+    ...rowsOf("hot-document", { kvs: transactions }, [
+      rate("at-commit", (rates: HotTransactionRates) => rates.atCommit),
+      rate("get-for-update", (rates: HotTransactionRates) => rates.getForUpdate),
+      rate("get", (rates: HotTransactionRates) => rates.get),
+    ]),
+    ...rowsOf("hot-queue", { kvs: claimsOn("kvs"), mongodb }, [rate("claims", Number)]),
+  ];
+}
+
+function rate<T>(name: string, read: Figure<T>["read"]): Figure<T> {
+  return { name, unit: "1/s", better: "more", read };
 }
 
 function besideEtcd<T>(
@@ -108,7 +137,7 @@ function besideEtcd<T>(
 
 function rowsOf<T>(
   situation: string,
-  { kvs, etcd }: { readonly kvs: Run<T>; readonly etcd?: Run<T> },
+  { kvs, ...peers }: { readonly kvs: Run<T>; readonly [peer: string]: Run<T> },
   figures: readonly Figure<NoInfer<T>>[],
 ): Measure[] {
   const rowOf = ({ name, unit, better, read }: Figure<T>): Measure => ({
@@ -118,7 +147,10 @@ function rowsOf<T>(
     samples: 1,
     warmUps: 0,
     ...contenderOf(`${situation}-kvs`, kvs, read),
-    ...(etcd && { peers: [{ name: "etcd", ...contenderOf(`${situation}-etcd`, etcd, read) }] }),
+    peers: Object.entries(peers).map(([peer, run]) => ({
+      name: peer,
+      ...contenderOf(`${situation}-${peer}`, run, read),
+    })),
   });
   return figures.map(rowOf);
 }
