@@ -84,7 +84,7 @@ export const SHORTCUTS = {
   },
   "commit-following": {
     savedPercent: 81,
-    does: "lets the next write of a key begin before the previous write is durable",
+    does: "lets the next write or transaction on a key begin before the previous one is durable",
   },
   "blind-put": { savedPercent: 28, does: "commits a plain put on a server without a lock" },
   "batch-run": {

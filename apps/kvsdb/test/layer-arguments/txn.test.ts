@@ -275,6 +275,13 @@ test("a transaction refuses wrong arguments, and stays open", async () => {
       "endCommit",
       "onVictim",
       "handOver",
+      "startFollowing",
+      "stopFollowing",
+      "throwWhenDurable",
+      "mayFollow",
+      "follow",
+      "followedOn",
+      "noteOrdered",
     ],
   });
 });

@@ -219,7 +219,7 @@ export class EmbeddedSessions {
       ...commit,
       batch: this.#withRow(commit.batch, this.#engine!.answers.receipt(write)),
       listener: {
-        onApplied: () => listener.onApplied(),
+        onApplied: (version) => listener.onApplied(version),
         onProposed: (version) => listener.onProposed(version),
         onCommitted: (version) => listener.onCommitted(version),
         onPublished(version) {

@@ -18,7 +18,7 @@ import { type Published, type Publisher } from "../log/publisher.ts";
 import { CountingClock, type Timestamp, type TimestampSource } from "../base/timestamp.ts";
 import { txnError, withoutEffect } from "../base/txn-error.ts";
 
-type ApplyListener = { onApplied(): void };
+type ApplyListener = { onApplied(version: Timestamp): void };
 
 /** A batch or other work that waits for the queue. */
 type Waiter = { readonly batch: Uint8Array | undefined; readonly resume: () => void };
@@ -291,7 +291,7 @@ export class BatchQueue {
     const isPublished = publisher.add(timestamp, wal.endLsn, this.#batch);
     this.#batch = undefined;
     this.#deps.logSync.request();
-    listener?.onApplied();
+    listener?.onApplied(timestamp);
     return isPublished;
   }
 

@@ -8,18 +8,18 @@ import {
 } from "@kvs/env/internal";
 import type {
   Commit,
-  CommitDependency,
   CommitLog,
   WriteNumber,
   LockKeySet,
   WrittenKeys,
 } from "../store/commit-log.ts";
-import type { Timestamp } from "../base/timestamp.ts";
-import type { TreeKey } from "./evaluation.ts";
+import { ChainLink, type LinkedOwner } from "./chain-link.ts";
+import type { ChainPrefix } from "./commit-chain.ts";
+import type { LockHolder, TreeKey } from "./evaluation.ts";
 import { SEPARATE_LOCKS_MAX, lockKeyIn } from "../isolation/lock-key.ts";
 import type { LockOwner, LockTable } from "../isolation/lock-table.ts";
 import type { CallSite, Requester } from "../isolation/lock-wait.ts";
-import type { Proposal, ProposedRows } from "./proposed-rows.ts";
+import type { ProposedRows } from "./proposed-rows.ts";
 import { LOCK_TIMEOUT_MS_DEFAULT } from "../isolation/transaction-options.ts";
 import type { QueuePosition, RankedWrite, WriteOrder } from "./write-order.ts";
 
@@ -75,17 +75,14 @@ export interface AutocommitRequest {
  * A write that belongs to no transaction. The [commit pipeline](./commit-pipeline.ts) takes it through its stages. This
  * class holds its state, and is the owner of its locks.
  */
-export class AutocommitWrite
-  extends ManyFields
-  implements LockOwner, CommitDependency, Proposal, RankedWrite
-{
+export class AutocommitWrite extends ManyFields implements LinkedOwner, LockHolder, RankedWrite {
   readonly isAutocommit = true;
   readonly age: number;
   readonly number: WriteNumber | undefined;
   readonly requester: Requester | undefined;
   /** See `InFlightWrites.begin`. */
   isCounted = false;
-  /** Whether others may follow it while a cluster can still refuse it. Not if its rows are read without locks, as names are. */
+  readonly link: ChainLink;
   readonly mayLead: boolean;
   /** The keys that it reads and writes, each once. */
   readonly lockKeys: readonly string[];
@@ -101,22 +98,13 @@ export class AutocommitWrite
   canBeFollowed = false;
   isDecided = false;
   endsByItself: boolean;
-  decided: Promise<unknown> | undefined = undefined;
-  /** From its proposal until it ends. */
-  batch: Uint8Array | undefined = undefined;
   history: Commit["history"] = undefined;
-  /** The version that a replicated log has promised it, if others may follow it. Otherwise 0. */
-  version: Timestamp = 0;
-  shownLockKeys: string[] | undefined = undefined;
-  refusal: KvsError | undefined = undefined;
   /** While it waits for locks: called when it has asked again. */
   onAsked: (() => void) | undefined = undefined;
   readonly #deps: AutocommitWriteDependencies;
   readonly #readsNothing: boolean;
   /** `undefined` if it keeps no order. */
   readonly #order: WriteOrder | undefined;
-  /** By lock key: the owner from which it has the lock, if that owner was not decided then. */
-  #followed: Map<string, LockOwner> | undefined = undefined;
 
   constructor(deps: AutocommitWriteDependencies, request: AutocommitRequest) {
     super();
@@ -129,6 +117,7 @@ export class AutocommitWrite
     this.age = deps.nextAge();
     this.number = request.number;
     this.requester = request.requester;
+    this.link = new ChainLink(deps.proposed);
     this.mayLead = call !== UNORDERED;
     this.lockKeys = distinct === undefined ? [lockKeyIn(keys[0]!)] : [...distinct];
     this.lockKeySet = this.lockKeys.length > SEPARATE_LOCKS_MAX ? distinct : undefined;
@@ -149,7 +138,7 @@ export class AutocommitWrite
   }
 
   /** Following takes an entry for each key. A large write waits for the disk instead. */
-  get mayFollow(): boolean {
+  mayFollow(): boolean {
     return (this.#deps.readsNewest || this.#readsNothing) && this.lockKeySet === undefined;
   }
 
@@ -160,19 +149,11 @@ export class AutocommitWrite
   }
 
   follow(key: string, holder: LockOwner): void {
-    (this.#followed ??= new Map()).set(key, holder);
-    if (holder instanceof AutocommitWrite && holder.version !== 0) this.#deps.proposed.show(holder);
-  }
-
-  get after(): readonly CommitDependency[] | undefined {
-    return (
-      this.#followed &&
-      [...this.#followed.values()].filter((each) => each instanceof AutocommitWrite)
-    );
+    this.link.follow(key, holder);
   }
 
   followedOn(key: string): LockOwner | undefined {
-    return this.#followed?.get(key);
+    return this.link.followedOn(key);
   }
 
   /** Call it once the write has its locks. @throws {KvsError} as `CommitLog.admit`. */
@@ -190,35 +171,21 @@ export class AutocommitWrite
     this.#deps.log.passOver?.(number, this.lockKeys, isRefused);
   }
 
-  /** Whether it has read what is not decided yet. */
-  get hasFollowed(): boolean {
-    return this.#followed !== undefined;
-  }
-
-  /** Waits until all is decided that it has read. @throws what became of that, if it is not durable. */
   async untilFollowed(): Promise<void> {
-    const followed = [...(this.#followed?.values() ?? [])];
-    await Promise.all(followed.map(async ({ decided }) => decided));
+    await this.link.untilFollowed();
   }
 
-  /**
-   * Waits until all that it has followed are decided, however. One that has failed before them keeps its locks for so
-   * long: those who followed it know of nobody else to give the locks back to.
-   */
-  untilLast(): Promise<unknown> | undefined {
-    if (this.#followed === undefined || this.version === 0) return undefined;
-    return Promise.allSettled(Array.from(this.#followed.values(), async ({ decided }) => decided));
+  dependOn(prefix: ChainPrefix | undefined): void {
+    this.link.readPrefix = prefix;
   }
 
   /** It is over, and keeps nobody in memory. */
   end(): void {
     this.isDecided = true;
-    if (this.shownLockKeys !== undefined) this.#deps.proposed.hide(this);
-    this.batch = undefined;
     this.history = undefined;
     this.#order?.forgetVictim(this);
     this.#deps.locks.releaseAll(this);
-    this.#followed = undefined;
+    this.link.end();
   }
 
   /**

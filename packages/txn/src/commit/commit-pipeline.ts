@@ -30,13 +30,16 @@
  * Invariants:
  *
  * 1. A key is locked from before its writer reads it until its batch is published or has failed.
- *    Only an autocommit write on fast path B may take over the lock earlier.
+ *    Only a follower on fast path B may take over the lock earlier. Its own batch then takes effect
+ *    only if the batches that it may have read do.
  * 2. Validation and proposal share one turn. Otherwise two transactions could each validate before
  *    the other's keys are in the conflict window, and both commit. Encoding a long batch takes many
  *    turns, so it comes first.
  * 3. Batches enter the conflict window, the change log and the commit log in timestamp order.
- * 4. No response depends on data that a crash can undo. A write without effect, such as a version
- *    mismatch, responds only when the rows that it has read are durable.
+ * 4. No outcome depends on data that a crash can undo. A write without effect, such as a version
+ *    mismatch, responds only when the rows that it has read are durable. So does the commit of a
+ *    transaction without writes. Only the calls of a following transaction return such data, and
+ *    whoever lets it follow must keep them from leaking (`Transaction.startFollowing`).
  * 5. A batch with an unknown outcome stays in the conflict window, since it may still take effect.
  *
  * This file has the plain case first (`write` and `commit`), then the stages in order, and then
@@ -46,7 +49,9 @@
  *    and takes no queue position. Most writes do.
  * B. Following. Holding a lock until the sync would limit a key to one write per sync. So the next
  *    autocommit write takes the lock as soon as the batch has its position in the log, and reads
- *    the batch's rows before they are durable. It *follows* that batch, and depends on it.
+ *    the batch's rows before they are durable. It *follows* that batch, and depends on it
+ *    (chain-link.ts). A transaction that may follow does the same. It needs a consistent snapshot,
+ *    so it depends on all earlier undecided batches too (commit-chain.ts).
  * C. Blind. A put that reads nothing goes straight to a replicated log, as long as no other request
  *    could notice that it has no lock. It responds before it is applied (blind-writes.ts). With 64
  *    callers, a server then handles 1.4 times as many puts.
@@ -81,6 +86,8 @@ import {
   UNORDERED,
 } from "./autocommit-write.ts";
 import { BlindWrite, BlindWrites, lockKeysOf } from "./blind-writes.ts";
+import type { LinkedOwner } from "./chain-link.ts";
+import type { CommitChain } from "./commit-chain.ts";
 import {
   type ConflictWindow,
   type FoundConflict,
@@ -105,7 +112,12 @@ import { encodePreparedRow, writeOne } from "./prepared-format.ts";
 import type { ProposedRows } from "./proposed-rows.ts";
 import { type Footprint, guardedBy } from "../isolation/read-set.ts";
 import type { RewriteMemory } from "./rewrite-memory.ts";
-import { conflictError, describeLockKey, endedError } from "../isolation/transaction-error.ts";
+import {
+  conflictError,
+  describeLockKey,
+  endedError,
+  lostPredecessorError,
+} from "../isolation/transaction-error.ts";
 import type { QueuePosition, WriteOrder } from "./write-order.ts";
 import type { WriteMemory } from "../isolation/write-set.ts";
 import { withoutEffect } from "../base/txn-error.ts";
@@ -198,15 +210,20 @@ export class CommitPipeline {
     number?: WriteNumber,
   ): Promise<{ readonly version: Timestamp }> {
     const committing = transaction.beginCommit();
+    if (committing.writes.size === 0) {
+      const version = transaction.readTimestamp ?? this.#deps.source.publishedTs;
+      transaction.endCommit(true); // unlocks
+      const durable = transaction.link.readPrefix?.untilDurable(); // invariant 4
+      if (durable !== undefined) await durable;
+      return { version };
+    }
     let version: Timestamp | undefined;
     try {
-      version =
-        committing.writes.size === 0
-          ? (transaction.readTimestamp ?? this.#deps.source.publishedTs)
-          : await this.#withMemory(committing, () => this.#commitWrites(committing, number));
+      version = await this.#withMemory(committing, () => this.#commitWrites(committing, number));
       return { version };
     } finally {
       transaction.endCommit(version !== undefined); // unlocks
+      transaction.link.end();
     }
   }
 
@@ -215,6 +232,7 @@ export class CommitPipeline {
     const { hotKeys } = this.#deps;
     const position = this.#positionFor(committing);
     const isCounted = this.inFlight.begin(); // closing the store waits for the proposal
+    let decided: Promise<Timestamp>;
     try {
       // Only a cluster waits for readers: in an embedded store, they must not overtake the commit.
       const yielding = this.#deps.queue ? undefined : hotKeys.untilReadersCommit(committing);
@@ -229,13 +247,13 @@ export class CommitPipeline {
       const batch = long ?? this.#encodeNow((writer) => writes.encode(writer));
       const history: Commit["history"] = () => writes.pastWrites();
       assert(this.#validatedAge === owner.age, "nothing comes between validation and proposal");
-      owner.decided = this.#propose({ batch, keys: writes.writtenKeys(), number, owner, history });
+      decided = this.#propose({ batch, keys: writes.writtenKeys(), number, owner, history });
       hotKeys.release(owner);
     } finally {
       this.#leaveQueue(position);
       this.inFlight.end(isCounted);
     }
-    return await owner.decided; // two microtasks fewer than returning the promise
+    return await decided; // two microtasks fewer than returning the promise
   }
 
   // Stage: order
@@ -482,6 +500,7 @@ export class CommitPipeline {
     const { owner, reads, queries, catalogs } = committing;
     // A call that overlapped with the commit may have failed, and then the locks are gone.
     if (owner.isDecided) throw owner.abortReason ?? endedError(owner.id, "has ended");
+    if (owner.link.readPrefix?.isLost === true) throw lostPredecessorError();
     this.#validatedAge = owner.age;
     const timestamp = owner.readTimestamp;
     const outdated = outdatedCatalog(catalogs, timestamp);
@@ -499,10 +518,7 @@ export class CommitPipeline {
   #proposeWrite(write: AutocommitWrite, batch: Uint8Array): Promise<Timestamp> {
     const { written: keys, number, history } = write;
     write.endsByItself = true;
-    write.batch = batch;
-    const decided = this.#propose({ batch, keys, number, owner: write, history });
-    write.decided = decided;
-    return decided;
+    return this.#propose({ batch, keys, number, owner: write, history });
   }
 
   /**
@@ -516,20 +532,22 @@ export class CommitPipeline {
     this.lockBlindWrites(); // invariant 3: they are in the log already
     const entry = this.#deps.window.note(keys.lockKeys, keys.lockKeySet, batch);
     const write = owner instanceof AutocommitWrite ? owner : undefined;
+    const link = owner?.link;
+    if (link !== undefined) link.batch = batch;
     const outcome = new Promise<Timestamp>((onPublished, onFailed) => {
       const listener: CommitListener = {
-        onApplied: () => owner && this.#allowFollowing(owner),
-        onProposed: (version) => write && this.#allowFollowingProposed(write, version),
+        onApplied: (version) => owner && this.#allowFollowing(owner, entry, version),
+        onProposed: (version) => owner && this.#allowFollowingProposed(owner, entry, version),
         onCommitted: neverRespondsEarly,
         onPublished,
         onFailed,
       };
       const requester = owner?.requester;
-      const plain = { batch, keys, number, dependency: write, history, listener, requester };
+      const plain = { batch, keys, number, dependency: link, history, listener, requester };
       const commit = withSpans(plain, owner?.span);
       this.#addChanges(commit);
     });
-    return outcome.then(
+    const decided = outcome.then(
       (version) => {
         this.#publish(entry, version);
         if (write !== undefined) this.#unlock(write);
@@ -537,13 +555,15 @@ export class CommitPipeline {
       },
       async (error: unknown) => {
         this.#fail(entry, error);
-        const isLast = write?.untilLast();
+        const isLast = link?.untilLast();
         if (isLast !== undefined) await isLast;
         write?.passOver(error);
         if (write !== undefined) this.#unlock(write);
         throw error;
       },
     );
+    if (link !== undefined) link.decided = decided;
+    return decided;
   }
 
   // Stage: add changes
@@ -559,13 +579,15 @@ export class CommitPipeline {
   // Stage: publish
 
   #publish(entry: WindowEntry, version: Timestamp): void {
+    this.#deps.chain.notePublished(entry, version);
     this.#deps.window.settle(entry, version);
     for (const observer of this.observers) observer(entry.lockKeys);
   }
 
   /** Removes a failed batch from the conflict window, unless it may take effect (invariant 5). */
   #fail(entry: WindowEntry, error: unknown): void {
-    const { window, source } = this.#deps;
+    const { window, source, chain } = this.#deps;
+    chain.noteFailed(entry);
     if (!isKvsError(error) || error.outcome === "none") return window.remove(entry);
     const { version } = error.details; // the batch's timestamp, if it still takes effect
     const isKnown = typeof version === "number";
@@ -583,7 +605,7 @@ export class CommitPipeline {
 
   #unlock(write: AutocommitWrite): void {
     assert(!write.isDecided, "a write releases its locks once");
-    if (write.hasFollowed) this.#deps.shortcuts["commit-following"].noteTaken();
+    if (write.link.hasFollowed) this.#deps.shortcuts["commit-following"].noteTaken();
     write.end();
     this.#deps.rewriteMemory?.release(write);
     this.inFlight.end(write.isCounted);
@@ -614,7 +636,8 @@ export class CommitPipeline {
       readsNewest && this.isInDoubt
         ? (changes?.idle()?.then(() => log.sync()) ?? log.sync())
         : undefined;
-    return write.hasFollowed ? Promise.all([write.untilFollowed(), synced]) : synced;
+    const followed = write.link.untilFollowed();
+    return followed === undefined ? synced : Promise.all([followed, synced]);
   }
 
   // Prepared transactions
@@ -712,24 +735,32 @@ export class CommitPipeline {
 
   // Fast path B: following
 
-  /** Passes the owner's locks to waiting autocommit writes, which can now read its rows. */
-  #allowFollowing(owner: AutocommitWrite | TransactionOwner): void {
+  /**
+   * Passes the owner's locks to the waiting writers that may follow, and can now read its rows.
+   *
+   * @param version The batch's version, without which no transaction can follow it.
+   */
+  #allowFollowing(owner: LinkedOwner, entry: WindowEntry, version: Timestamp | undefined): void {
     if (!this.#deps.shortcuts["commit-following"].isOn) return;
     owner.canBeFollowed = true;
+    if (version !== undefined && mayLead(owner, entry)) {
+      owner.link.version = version;
+      entry.link = owner.link;
+      owner.noteOrdered?.();
+    }
     this.#deps.locks.passToNextWriters(owner);
   }
 
   /**
-   * Lets the next writers follow a write that is still being replicated. The store does not have
-   * its batch yet, so they read it from `ProposedRows`, which would be too slow for a large write.
-   * A write that followed a refused write cannot be followed: the refusal would pass from write to
-   * write for as long as any of them waits for the key.
+   * Lets the next writers follow a commit that is still being replicated. The store does not have
+   * its batch yet, so they read it from `ProposedRows`, which would be too slow for a large batch.
+   * A commit that followed a refused one cannot be followed: the refusal would pass from commit to
+   * commit for as long as any of them waits for the key.
    */
-  #allowFollowingProposed(write: AutocommitWrite, version: Timestamp): void {
-    if (!write.mayLead || write.written.lockKeys.length > TURN_KEYS_MAX) return;
-    if (write.after?.some(({ refusal }) => refusal !== undefined) === true) return;
-    write.version = version;
-    this.#allowFollowing(write);
+  #allowFollowingProposed(owner: LinkedOwner, entry: WindowEntry, version: Timestamp): void {
+    if (!mayLead(owner, entry)) return;
+    if (owner.link.after?.some(({ refusal }) => refusal !== undefined) === true) return;
+    this.#allowFollowing(owner, entry, version);
   }
 
   // Fast path C: blind writes
@@ -808,6 +839,7 @@ export interface CommitPipelineDependencies {
   readonly window: ConflictWindow;
   readonly hotKeys: HotKeys;
   readonly proposed: ProposedRows;
+  readonly chain: CommitChain;
   /** Memory for short batches. */
   readonly copies: ByteSlabs;
   readonly writeMemory: WriteMemory | undefined;
@@ -835,6 +867,10 @@ interface Proposal extends Pick<Commit, "batch" | "keys"> {
   /** The holder of the batch's locks, if other writes may follow it (fast path B). */
   readonly owner?: AutocommitWrite | TransactionOwner;
   readonly history?: Commit["history"];
+}
+
+function mayLead(owner: LinkedOwner, { lockKeys }: WindowEntry): boolean {
+  return owner.mayLead && lockKeys.length <= TURN_KEYS_MAX;
 }
 
 /** Only a blind write responds before it is published. */

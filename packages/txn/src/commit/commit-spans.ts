@@ -23,9 +23,9 @@ function tracedCommit(commit: Commit, span: Span): Commit {
     ...commit,
     span,
     listener: {
-      onApplied() {
+      onApplied(version) {
         sync ??= span.child("kvs.sync");
-        listener.onApplied();
+        listener.onApplied(version);
       },
       onProposed: (version) => listener.onProposed(version),
       onCommitted(version) {

@@ -2,11 +2,11 @@
 import type { KvsError } from "@kvs/env";
 import type { Timestamp } from "../base/timestamp.ts";
 import type { FilteredReads } from "../isolation/filtered-reads.ts";
-import type { LockOwner } from "../isolation/lock-table.ts";
 import type { ReadSet } from "../isolation/read-set.ts";
 import type { ResolvedTransactionOptions } from "../isolation/transaction-options.ts";
 import type { WriteSet } from "../isolation/write-set.ts";
 import type { WrittenKeys } from "../store/commit-log.ts";
+import type { LinkedOwner } from "./chain-link.ts";
 import type { CatalogDependency } from "./evaluation.ts";
 import type { PreparedRow } from "./prepared-format.ts";
 
@@ -42,7 +42,7 @@ export interface CommittingTransaction<Owner = TransactionOwner> {
 }
 
 /** A lock owner that is a transaction. The pipeline sets the members that are not read-only. */
-export interface TransactionOwner extends LockOwner {
+export interface TransactionOwner extends LinkedOwner {
   readonly options: ResolvedTransactionOptions;
   readonly readTimestamp: Timestamp | undefined;
   readonly abortReason: KvsError | undefined;
@@ -54,9 +54,7 @@ export interface TransactionOwner extends LockOwner {
   readonly beganMs: number;
   readonly runningSinceMs: number;
   waitsForTurn: boolean;
-  canBeFollowed: boolean;
   endsByItself: boolean;
-  decided: Promise<Timestamp> | undefined;
   beginCommit(): CommittingTransaction;
   endCommit(isCommitted: boolean): void;
 }

@@ -3,6 +3,7 @@ import { MAIN_TREE, type Mutation } from "../base/batch-format.ts";
 import type { Commit } from "../store/commit-log.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 import { lockKeyOf } from "../isolation/lock-key.ts";
+import type { ChainPrefix } from "./commit-chain.ts";
 
 /** A key, together with the tree that it belongs to. */
 export interface TreeKey {
@@ -84,6 +85,11 @@ export interface LockHolder {
    * to readers.
    */
   untilFollowed(): Promise<void>;
+  /**
+   * Internal to KVS.
+   * Makes the write depend on the undecided commits that its latest evaluation may have read.
+   */
+  dependOn(prefix: ChainPrefix | undefined): void;
 }
 
 /** A write of more keys takes several turns of the event loop: some milliseconds each. */

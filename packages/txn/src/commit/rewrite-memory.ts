@@ -82,7 +82,7 @@ export class RewriteMemory {
 }
 
 function isSubmitted(write: AutocommitWrite): boolean {
-  return write.batch !== undefined;
+  return write.link.batch !== undefined;
 }
 
 /** For a value that is read again, as after a page was missing. */

@@ -4,7 +4,7 @@ import { ForgottenWrites, type KeySpaces, NO_SPACES } from "./forgotten-writes.t
 import { type LockKeyRange, isInRange, spaceOfLockKey, treeOfLockKey } from "./lock-key.ts";
 import type { ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
-import type { LockKeySet } from "../store/commit-log.ts";
+import type { CommitDependency, LockKeySet } from "../store/commit-log.ts";
 
 /** Keys that the window holds at most: some 100 bytes each. Beyond it, only the groups of some keys are remembered. */
 const WINDOW_KEYS_MAX = 200_000;
@@ -16,12 +16,14 @@ const OWNER_KEYS_MAX = 4;
 /** The keys of one batch, and when it took effect. */
 export interface WindowEntry {
   readonly lockKeys: readonly string[];
-  /** `Infinity` while it is under way. */
+  /** `Infinity` while it is under way, unless `promise` has set it. */
   timestamp: Timestamp;
   /** Its place among all batches that were noted, from 1. */
   readonly sequence: number;
   /** The batch while it is under way, when its values cannot be read from the store yet. A blind write has none. */
   batch: Uint8Array | undefined;
+  /** The commit's link while the batch is under way, from the moment when others may read it. */
+  link: CommitDependency | undefined;
 }
 
 /**
@@ -98,6 +100,7 @@ export class ConflictWindow extends ManyFields {
       timestamp: Number.POSITIVE_INFINITY,
       sequence: ++this.#sequence,
       batch,
+      link: undefined,
     };
     this.#entries.push(entry);
     if (lockKeySet === undefined) this.#unindexedKeys += lockKeys.length;
@@ -108,10 +111,18 @@ export class ConflictWindow extends ManyFields {
     return entry;
   }
 
+  /**
+   * Gives a batch that is under way the timestamp that the log has promised it. It is then no
+   * conflict for a transaction whose snapshot includes it.
+   */
+  promise(entry: WindowEntry, timestamp: Timestamp): void {
+    entry.timestamp = timestamp;
+  }
+
   /** The batch took effect. */
   settle(entry: WindowEntry, timestamp: Timestamp): void {
     entry.timestamp = timestamp;
-    entry.batch = undefined;
+    entry.batch = entry.link = undefined;
   }
 
   /** The batch certainly has no effect. */
@@ -230,7 +241,7 @@ export class ConflictWindow extends ManyFields {
   isSuperseded(lockKey: string, { sequence }: WindowEntry): boolean {
     this.#index();
     const latest = this.#latest.get(lockKey);
-    return latest !== undefined && latest.sequence > sequence && latest.timestamp !== Infinity;
+    return latest !== undefined && latest.sequence > sequence && !isUnderWay(latest);
   }
 
   /** Forgets what nobody needs who reads at this timestamp or above. */
@@ -275,7 +286,7 @@ export class ConflictWindow extends ManyFields {
     for (const [at, entry] of entries.entries()) {
       const { lockKeys, timestamp } = entry;
       const count = counts.get(owners[at])!;
-      if (timestamp === Infinity || (count <= level && lockKeys.length > 0)) {
+      if (isUnderWay(entry) || (count <= level && lockKeys.length > 0)) {
         this.#entries.push(entry);
         continue;
       }
@@ -310,6 +321,10 @@ export class ConflictWindow extends ManyFields {
       if (this.#latest.get(lockKey) === entry) this.#latest.delete(lockKey);
     }
   }
+}
+
+function isUnderWay({ timestamp, link }: WindowEntry): boolean {
+  return timestamp === Infinity || link !== undefined;
 }
 
 /** What others changed: a key, or nobody can tell any more. */

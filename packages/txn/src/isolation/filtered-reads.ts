@@ -315,7 +315,8 @@ export class FilteredReads {
         if (sequence <= point.testedSequence) return undefined;
         const key = keyOfLockKey(lockKey);
         const before = (yield* this.#readAt(this.#snapshot(), key))?.value;
-        for (const entry of window.entriesWith(lockKey, point.testedSequence, source.publishedTs)) {
+        const seenTs = Math.max(source.publishedTs, this.#snapshot()!.timestamp);
+        for (const entry of window.entriesWith(lockKey, point.testedSequence, seenTs)) {
           const inBatch = yield* testKeyInBatch(entry, key, (after) =>
             matters(test, key, before, after),
           );
@@ -442,8 +443,11 @@ export class FilteredReads {
     return true;
   }
 
-  /** @param snapshot `undefined` for the newest published value. */
-  *#readAt(snapshot: Snapshot | undefined, key: Uint8Array): Steps<Found> {
+  /** @param given `undefined` for the newest published value, unless the transaction sees a newer one. */
+  *#readAt(given: Snapshot | undefined, key: Uint8Array): Steps<Found> {
+    const own = this.#snapshot();
+    const isAhead = own !== undefined && own.timestamp > this.#deps.source.publishedTs;
+    const snapshot = isAhead ? own : given;
     const reading = this.#deps.source.read(key, {
       ...(snapshot && { snapshot }),
       holdsLocks: true,

@@ -50,10 +50,8 @@ export interface LockOwner extends LockParty {
   readonly canBeFollowed?: boolean;
   /** Whether it is known what became of them. */
   readonly isDecided?: boolean;
-  /** Settles when that is known. */
-  readonly decided?: Promise<unknown> | undefined;
-  /** Whether it reads the undecided writes of an owner that can be followed. Otherwise it waits for the decision. */
-  readonly mayFollow?: boolean;
+  /** Whether it reads the undecided writes of this owner, which can be followed. Otherwise it waits for the decision. */
+  mayFollow?(holder: LockOwner): boolean;
   /** It has this lock from an owner that it follows. */
   follow?(key: string, holder: LockOwner): void;
   /** From whom it has this lock. */
@@ -111,7 +109,7 @@ interface LockSet {
 /**
  * Exclusive locks on keys, first come, first served, held by transactions until they end.
  *
- * 1. A lock passes to whoever waits for it longest; nobody overtakes.
+ * 1. A lock passes to whoever waits for it longest. Only the owner that guards its key overtakes.
  * 2. Whoever holds a lock gets it again at once.
  * 3. A wait that would close a circle of waits is noticed in the call that begins it: of each circle
  *    the youngest transaction, and no other, is rolled back. One that guards keys counts as older than all others.
@@ -122,9 +120,6 @@ interface LockSet {
  *    place at all of its keys from the start, and entries only where it meets others.
  * 7. Of the owners that ask for all their keys at once, each waits only for earlier ones. A circle therefore needs a wait
  *    of another kind. Searching regardless would make a queue of n writes of the same keys cost n² steps.
- *
- * A transaction keeps its locks until its commit is durable, so transactions on one key commit one after another. Releasing
- * locks earlier would let them share a sync, but open transactions could then read values that a crash takes back.
  *
  * Cost: an entry of a map for each key held outside of a set; a search along the circle for each wait, nothing where
  * nobody waits.
@@ -346,7 +341,11 @@ export class LockTable {
     return this.#waits.has(owner);
   }
 
-  /** One of these keys that somebody else holds. Cost: where there are ranges, looks at every lock. */
+  isGuarding(owner: LockOwner): boolean {
+    return this.#guards.has(owner);
+  }
+
+  /** One of these keys that somebody else holds, whom the owner cannot follow. Cost: where there are ranges, looks at every lock. */
   heldByOthers(owner: LockOwner, { points, covers }: GuardedKeys): string | undefined {
     const found = points.find((key) => this.#isTakenFrom(key, owner));
     if (found !== undefined || covers === undefined) return found;
@@ -463,8 +462,9 @@ export class LockTable {
     const isLock = found instanceof Lock;
     const holder = isLock ? found.holder : found;
     if (holder === owner) return this.#askOwn(found, request);
-    const isAlone = !isLock || (found.queue.length === 0 && !found.isGuarded);
-    if (isAlone && holder.canBeFollowed === true && this.#mayFollow(owner, key)) {
+    const isNext = !isLock || this.#isNext(owner, found);
+    if (isNext && canFollow(owner, holder) && this.#guards.guardianOf(key, owner) === undefined) {
+      this.#searched = undefined;
       owner.follow!(key, holder);
       if (isLock) found.holder = owner;
       else this.#locks.set(key, owner);
@@ -475,6 +475,15 @@ export class LockTable {
     const lock = new Lock(key, found);
     this.#locks.set(key, lock);
     return this.#wait(lock, request);
+  }
+
+  /**
+   * Whether nobody in the queue of a lock goes before this owner. The queue waits for the key's guardian anyway, and if that
+   * waits for nobody, its overtaking closes no circle.
+   */
+  #isNext(owner: LockOwner, { key, queue, isGuarded }: Lock): boolean {
+    if (isGuarded || queue.length === 0) return !isGuarded;
+    return this.#guards.guardianOf(key, undefined) === owner && !this.#waits.has(owner);
   }
 
   #take(key: string, owner: LockOwner): void {
@@ -625,8 +634,9 @@ export class LockTable {
   /** Whether another than this one holds the key, and does not only guard it. */
   #isTakenFrom(key: string, owner: LockOwner): boolean {
     const found = this.#find(key);
-    if (found instanceof Lock) return found.holder !== owner && !found.isGuarded;
-    return found !== undefined && found !== owner;
+    if (found === undefined || (found instanceof Lock && found.isGuarded)) return false;
+    const holder = holderOf(found)!;
+    return holder !== owner && !canFollow(owner, holder);
   }
 
   #makeGuarded(key: string, guardian: LockOwner): Lock {
@@ -653,8 +663,8 @@ export class LockTable {
   }
 
   /** A guard ends a chain of writers that follow each other, unless its own owner is the one that is followed. */
-  #mayFollow(owner: LockOwner, key: string, holder?: LockOwner): boolean {
-    return owner.mayFollow === true && (this.#guards.guardianOf(key, owner) ?? holder) === holder;
+  #mayFollow(owner: LockOwner, key: string, holder: LockOwner): boolean {
+    return (this.#guards.guardianOf(key, owner) ?? holder) === holder && canFollow(owner, holder);
   }
 
   /** Gives a key that this one holds to the first that waits for it, unless another guards it. */
@@ -746,6 +756,10 @@ export class LockTable {
       site: typeof site === "function" ? site() : site,
     };
   }
+}
+
+function canFollow(owner: LockOwner, holder: LockOwner): boolean {
+  return holder.canBeFollowed === true && owner.mayFollow?.(holder) === true;
 }
 
 function holderOf(entry: LockOwner | Lock | undefined): LockOwner | undefined {

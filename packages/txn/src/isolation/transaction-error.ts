@@ -65,6 +65,13 @@ export function conflictError(
   return transactionError("TXN_CONFLICT", message, details);
 }
 
+/** The error of a transaction or write that has read an undecided commit, which then failed. */
+export function lostPredecessorError(): KvsError<TransactionErrorCode> {
+  const message =
+    "the transaction has read the writes of another commit, which then failed; retry the transaction";
+  return transactionError("TXN_CONFLICT", message);
+}
+
 export function tooOldToValidate(id: string): KvsError<TransactionErrorCode> {
   const message =
     `too many other writes were made while transaction ${id} was open, ` +

@@ -96,7 +96,7 @@ export interface Commit {
   readonly number: WriteNumber | undefined;
   /**
    * Links this commit to the earlier commits whose writes it read while they were still in
-   * progress. It takes effect only if they do. Only autocommit writes have a dependency.
+   * progress. It takes effect only if they do.
    */
   readonly dependency: CommitDependency | undefined;
   /** Returns the individual writes that produced the batch, in order, for the change log. */
@@ -151,8 +151,10 @@ export interface CommitListener {
    * Called when a local log has applied the batch. All later batches are ordered after it, on disk
    * too, and reads with the option `isNewest` see its writes. Only a failure that stops all writes
    * can still undo the batch.
+   *
+   * @param version The batch's version. Without it, transactions wait until the batch is durable.
    */
-  onApplied(): void;
+  onApplied(version?: Timestamp): void;
   /**
    * Called when a replicated log has assigned the batch a position in the log. `version` is the
    * version that the batch will have if it takes effect. A log that calls this method must refuse
@@ -268,9 +270,9 @@ export function appendAndWait(
 ): Promise<Timestamp> {
   return new Promise((onPublished, onFailed) => {
     const listener: CommitListener = {
-      onApplied: () => {
+      onApplied: (version) => {
         onApplied?.();
-        original?.listener.onApplied();
+        original?.listener.onApplied(version);
       },
       onProposed: (version) => original?.listener.onProposed(version),
       onCommitted: () => false,

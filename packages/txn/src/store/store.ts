@@ -521,7 +521,7 @@ export class Store implements AsyncDisposable {
     const { publishedTs, history } = this;
     if (history === undefined) return undefined;
     if (timestamp < history.oldestTs && timestamp !== publishedTs) return undefined;
-    return this.#reads.snapshots.openPast(Math.min(timestamp, publishedTs));
+    return this.#reads.snapshots.openAt(Math.min(timestamp, publishedTs));
   }
 
   /**

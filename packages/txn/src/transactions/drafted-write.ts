@@ -8,6 +8,7 @@
  * 1. A draft reads a snapshot. It takes no lock, and notes the keys that it would have locked.
  * 2. The write locks these as its secondary keys. If one was written since the snapshot, it makes a new draft.
  * 3. The write keeps all its locks meanwhile, so no key outdates two of its drafts.
+ * 4. A new draft also reads undecided commits (commit-chain.ts), and the write then depends on them.
  *
  * For example, a list inserts a unique name whose holder is being deleted. The first draft finds the name taken. The write
  * then waits for the lock of that index entry, and sees that it has changed. The second draft finds the name free.
@@ -78,9 +79,9 @@ export class DraftedWrite {
       const draft = (this.#draft = this.#deps.begin());
       const lockKeys = (draft.draftedKeys = new Set());
       draft.isAutocommit = draft.isCommitDue = true;
-      this.#draftCount++;
+      if (++this.#draftCount > 1) draft.startFollowing("from-start");
       try {
-        await this.#body(draft);
+        await this.#body(draft).catch((error: unknown) => draft.throwWhenDurable(error));
         return await this.#writeOf(draft.beginCommit(), lockKeys);
       } catch (error) {
         if (!isKvsError(error, "TXN_CONFLICT") || this.#draftCount >= DRAFTS_MAX) throw error;
@@ -139,9 +140,12 @@ export class DraftedWrite {
     await this.#forEach(lockKeys, (lockKey) => keys.push(keyOfLockKey(lockKey)));
     let isOutdated = false;
     const mutations = async (holder?: LockHolder): Promise<Mutation[]> => {
-      isOutdated = await this.#isOutdated(owner, lockKeys);
-      if (!isOutdated) return this.#mutationsOf(draft);
-      await holder?.untilFollowed(); // the next snapshot must hold what the earlier holders of the locks have written
+      const changed = await this.#findChanges(owner, lockKeys);
+      isOutdated = changed !== undefined;
+      holder?.dependOn(isOutdated ? undefined : owner.link.readPrefix);
+      if (changed === undefined) return this.#mutationsOf(draft);
+      // The next snapshot must hold what the earlier holders of the locks have written.
+      if (!this.#areInChain(changed)) await holder?.untilFollowed();
       return [];
     };
     return {
@@ -152,18 +156,35 @@ export class DraftedWrite {
     };
   }
 
-  /** Rule 2. The keys are locked, so the answer holds until the write is proposed. */
-  async #isOutdated(draft: Transaction, lockKeys: ReadonlySet<string>): Promise<boolean> {
+  /**
+   * Rule 2. The keys are locked, so the answer holds until the write is proposed.
+   *
+   * @returns `undefined` if the draft is valid, or else those keys that are known to have changed.
+   */
+  async #findChanges(
+    draft: Transaction,
+    lockKeys: ReadonlySet<string>,
+  ): Promise<string[] | undefined> {
     const { context } = this.#deps;
     const timestamp = draft.readTimestamp;
-    if (timestamp === undefined) return false;
+    if (timestamp === undefined) return undefined;
     const changed: string[] = [];
     await this.#forEach(lockKeys, (lockKey) => {
       if (context.window.isWrittenAfter(lockKey, timestamp)) changed.push(lockKey);
     });
-    if (changed.length === 0 && timestamp >= context.window.floor) return false;
+    const isLost = draft.link.readPrefix?.isLost === true;
+    if (changed.length === 0 && timestamp >= context.window.floor && !isLost) return undefined;
     if (this.#draftCount >= DRAFTS_MAX) throw context.conflict(draft, { lockKey: changed[0] });
-    return true;
+    return changed;
+  }
+
+  /** Whether a snapshot at the end of the chain has the latest writes of these keys. */
+  #areInChain(lockKeys: readonly string[]): boolean {
+    const { chain, window } = this.#deps.context;
+    const timestamp = lockKeys.length > SLICE_KEYS ? undefined : chain.longest()?.timestamp;
+    return (
+      timestamp !== undefined && !lockKeys.some((key) => window.isWrittenAfter(key, timestamp))
+    );
   }
 
   async #mutationsOf({ writes, holdsMemory }: CommittingTransaction): Promise<Mutation[]> {

@@ -202,6 +202,9 @@ export class PreparedTransactions {
   prepare(transaction: Transaction, globalId: string, coordinator: string): Promise<void> {
     return this.#turns.run(globalId, async () => {
       this.#checkId(globalId);
+      // The row of a prepared transaction is no link of a chain, so it must depend on none.
+      const durable = transaction.stopFollowing();
+      if (durable !== undefined) await durable;
       if ((await this.#memory.find(globalId)) !== undefined) throw existsError(globalId);
       const { shareOwner } = transaction;
       const slot = this.#slots.tryTake(shareOwner);

@@ -9,6 +9,7 @@
  *    there wait. After a further conflict it reserves all that it had read or written.
  * 3. Reservations that overlap take turns, the oldest first: two at once would end in a deadlock. Writers that waited for
  *    one reservation go before the next, so a queue of retries does not starve them.
+ *    A reservation ends when its commit has a position in the log, if those that wait for it may follow that commit.
  * 4. A reservation expires, because its client may stall. It only spares conflicts: validation stays the same.
  */
 import { type Clock, type Timer, assert, sleep } from "@kvs/env/internal";
@@ -138,6 +139,18 @@ export class Retries {
     this.#failed.set(transaction.id, { ...attempts, durationMs, database, endedMs });
     this.#failedSize += sizeOf(attempts);
     this.#forgetOld();
+  }
+
+  /**
+   * Ends the reservation of a transaction whose commit can be followed, if it has one.
+   *
+   * @returns False, with nothing done, if a retry waits for it that could not read the commit yet.
+   */
+  tryPassOn(transaction: Transaction): boolean {
+    for (const next of this.#holding.get(transaction)?.blocked ?? [])
+      if (!next.transaction.isFollowing) return false;
+    this.#release(transaction);
+    return true;
   }
 
   /** Rules 2 to 4, for a transaction that has done nothing yet. @returns `undefined` if it reserves nothing. */

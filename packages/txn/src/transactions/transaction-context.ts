@@ -1,6 +1,8 @@
 import type { ByteSlabs } from "@kvs/codec";
 import type { KvsError, TurnBudget } from "@kvs/env";
+import type { CommitChain } from "../commit/commit-chain.ts";
 import type { CommitPipeline } from "../commit/commit-pipeline.ts";
+import type { ProposedRows } from "../commit/proposed-rows.ts";
 import type { Snapshot } from "../trees/snapshots.ts";
 import type { Store } from "../store/store.ts";
 import type { Timestamp } from "../base/timestamp.ts";
@@ -17,6 +19,8 @@ export interface TransactionContext {
   readonly hotKeys: HotKeys;
   readonly turns: TurnBudget;
   readonly pipeline: CommitPipeline;
+  readonly chain: CommitChain;
+  readonly proposed: ProposedRows;
   /** Returns whether another transaction or write is waiting for a lock that `owner` holds. */
   isAwaited(owner: LockOwner): boolean;
   /**
@@ -45,6 +49,8 @@ export interface TransactionContext {
   releaseLocks(owner: LockOwner, error: () => KvsError): void;
   /** Records a conflict in the statistics, and returns the error to throw. */
   conflict(transaction: Transaction, found: FoundConflict): KvsError;
+  /** See `LinkedOwner.noteOrdered`. */
+  ordered(transaction: Transaction): void;
   ended(owner: LockOwner, isCommitted: boolean): void;
 }
 

@@ -7,7 +7,7 @@ import { type Timestamp } from "../base/timestamp.ts";
 import { type FilteredRead } from "../isolation/filtered-reads.ts";
 import { type LockKeyRange, lockKeyOf, keyOfLockKey } from "../isolation/lock-key.ts";
 import { type OpenRange, type ReadSet } from "../isolation/read-set.ts";
-import { type WriteSet } from "../isolation/write-set.ts";
+import { type OwnWrite, type WriteSet } from "../isolation/write-set.ts";
 
 /** The range and options of a scan in a transaction. */
 export interface TransactionScan extends ScanRange {
@@ -27,7 +27,10 @@ export interface TransactionScan extends ScanRange {
 }
 
 export interface ScanSource {
-  readonly writes: WriteSet;
+  /** The rows that replace those of the store. A transaction's own writes have no version. */
+  readonly writes: Pick<WriteSet, "size" | "namesIn"> & {
+    get(lockKey: string, mark?: number): (OwnWrite & { readonly version?: Timestamp }) | undefined;
+  };
   /** Where to note what was read; `undefined` if nobody asks. */
   readonly reads: ReadSet | undefined;
   readonly committed: (range: TransactionScan) => AsyncGenerator<EntryBatch, void, undefined>;
@@ -164,7 +167,12 @@ class ScanMerge {
       const write = this.#source.writes.get(own, this.#range.mark);
       if (write === undefined) continue; // taken back since the scan began
       if (committed === own) this.#skipCommitted(); // the transaction's write stands for it
-      return { lockKey: own, key: keyOfLockKey(own), value: write.value, version: 0 };
+      return {
+        lockKey: own,
+        key: keyOfLockKey(own),
+        value: write.value,
+        version: write.version ?? 0,
+      };
     }
     return committed === undefined ? undefined : this.#takeCommitted(committed);
   }
@@ -248,7 +256,7 @@ class ScanMerge {
 }
 
 /** The range as lock keys, from its first key to before its end. */
-function boundsOf({ gt, gte, lt, lte }: TransactionScan, tree: number): LockKeyRange {
+export function boundsOf({ gt, gte, lt, lte }: TransactionScan, tree: number): LockKeyRange {
   const lows = [
     gte === undefined ? "" : lockKeyOf(tree, gte),
     gt === undefined ? "" : behind(lockKeyOf(tree, gt)),

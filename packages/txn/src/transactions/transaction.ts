@@ -16,6 +16,8 @@ import { type KeyInterval } from "../trees/short-scan.ts";
 import { type Snapshot } from "../trees/snapshots.ts";
 import { type VersionedValue } from "../trees/store-reads.ts";
 import { type Timestamp } from "../base/timestamp.ts";
+import { ChainLink, type LinkedOwner } from "../commit/chain-link.ts";
+import type { ChainPrefix } from "../commit/commit-chain.ts";
 import { type CatalogDependency, outdatedCatalog } from "../commit/evaluation.ts";
 import {
   type FilteredRead,
@@ -31,6 +33,7 @@ import { type Footprint, ReadSet } from "../isolation/read-set.ts";
 import type { Attempts } from "./retries.ts";
 import {
   endedError,
+  lostPredecessorError,
   noMemoryError,
   preparedError,
   readOnlyError,
@@ -49,6 +52,12 @@ import type { CommittingTransaction } from "../commit/committing-transaction.ts"
 
 type Found = VersionedValue | undefined;
 
+/**
+ * When a following transaction begins to read undecided commits: once it has taken a lock from one,
+ * or with its first read. The second suits a retry, which would otherwise meet the same conflict.
+ */
+type Following = "from-lock" | "from-start";
+
 /** Longer writes are encoded over several turns. */
 const LONG_WRITES_BYTES: number = 1 << 20;
 
@@ -56,7 +65,8 @@ const LONG_WRITES_BYTES: number = 1 << 20;
  * A group of reads and writes that take effect atomically. Begin it with `Transactions.begin`, and
  * end it with `commit` or `rollback`.
  *
- * 1. It sees what was committed before its first read, and its own writes.
+ * 1. It sees what was committed before its first read, and its own writes. These commits are
+ *    durable, unless KVS itself has called `startFollowing`.
  * 2. Other transactions do not see its writes until it has committed.
  * 3. Conflicts are detected at the commit, or earlier if the commit is already certain to fail. In
  *    that case, the call throws `TXN_CONFLICT` or `TXN_DEADLOCK`, and the transaction is rolled
@@ -65,7 +75,7 @@ const LONG_WRITES_BYTES: number = 1 << 20;
  * Calls may overlap, and each sees the writes whose calls have completed. Keys and values are
  * copied.
  */
-export class Transaction extends ManyFields implements LockOwner, AsyncDisposable {
+export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposable {
   /** The transaction's number, which is unique in its store and is part of its id. */
   readonly number: number;
   /**
@@ -101,7 +111,12 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   waitsForTurn = false;
   canBeFollowed = false;
   endsByItself = false;
-  decided: Promise<Timestamp> | undefined = undefined;
+  /** Internal to KVS. */
+  readonly link: ChainLink;
+  /** Internal to KVS. Called if the next transaction can begin before this one's commit is durable. */
+  onOrdered: (() => void) | undefined = undefined;
+  /** See `startFollowing`. */
+  #following: Following | undefined;
   /**
    * Whether a caller has queued this transaction's commit behind other calls. If so,
    * `Transactions.close` leaves the transaction open.
@@ -164,6 +179,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.age = attempts?.age ?? this.number;
     this.attempts = attempts;
     this.options = options;
+    this.link = new ChainLink(context.proposed);
     this.#writes = new WriteSet(context.copies);
     const isChecked = options.isolation === "serializable" && !options.readOnly;
     this.#reads = isChecked ? new ReadSet() : undefined;
@@ -228,6 +244,79 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** The timestamp of the transaction's snapshot, or `undefined` before its first read. */
   get readTimestamp(): Timestamp | undefined {
     return this.#snapshot?.timestamp;
+  }
+
+  /** Internal to KVS. See `startFollowing`. */
+  get isFollowing(): boolean {
+    return this.#following !== undefined;
+  }
+
+  /** Internal to KVS. */
+  get mayLead(): boolean {
+    return !this.#isUnordered;
+  }
+
+  /**
+   * Internal to KVS.
+   * Lets the transaction take over the locks of commits that have their position in the log, and
+   * read their rows before they are durable. If such a commit fails, the transaction conflicts.
+   * The call is ignored unless the transaction is serializable and may write, or is a draft.
+   *
+   * The caller must let nothing that the transaction has read reach a user until `commit`,
+   * `stopFollowing` or `throwWhenDurable` has shown that it is durable.
+   */
+  startFollowing(following: Following): void {
+    if ((this.#reads ?? this.draftedKeys) !== undefined) this.#following = following;
+  }
+
+  /**
+   * Internal to KVS.
+   * Follows no further commits, and waits until those that were followed are durable. It may also
+   * be called after a rollback.
+   *
+   * @returns `undefined` if there is nothing to wait for.
+   * @throws {KvsError} `TXN_CONFLICT` (retryable) if one of those commits has failed.
+   */
+  stopFollowing(): Promise<unknown> | undefined {
+    this.#following = undefined;
+    const durable = this.isOpen ? this.link.untilFollowed() : this.link.readPrefix?.untilDurable();
+    return durable?.catch(() => {
+      const error = lostPredecessorError();
+      if (this.isOpen) this.abort(error);
+      throw error;
+    });
+  }
+
+  /**
+   * Internal to KVS.
+   * Throws an error that may depend on the transaction's reads, once those are durable. A retryable
+   * error is thrown at once, because it says nothing about the data.
+   *
+   * @throws {KvsError} `TXN_CONFLICT` (retryable) in place of the error, if the reads were lost.
+   */
+  async throwWhenDurable(error: unknown): Promise<never> {
+    if (!isKvsError(error) || !error.retryable) await this.link.readPrefix?.untilDurable();
+    throw error;
+  }
+
+  /** Internal to KVS. */
+  mayFollow(holder: LockOwner): boolean {
+    return this.isFollowing && this.#context.chain.includes((holder as LinkedOwner).link);
+  }
+
+  /** Internal to KVS. */
+  follow(lockKey: string, holder: LockOwner): void {
+    this.link.follow(lockKey, holder);
+  }
+
+  /** Internal to KVS. */
+  followedOn(lockKey: string): LockOwner | undefined {
+    return this.link.followedOn(lockKey);
+  }
+
+  /** Internal to KVS. */
+  noteOrdered(): void {
+    this.#context.ordered(this);
   }
 
   /**
@@ -303,7 +392,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    * Only a write of a matching row is a conflict, whatever the query reads.
    *
    * The reader keeps its snapshot when the transaction moves to a newer one, in which these rows
-   * may be organized differently.
+   * may be organized differently. It waits until that snapshot is durable, because what is derived
+   * from these rows is cached for other queries.
    *
    * @param mark See `TransactionScan.mark`.
    */
@@ -320,7 +410,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       reads: undefined,
       committed: (range) => this.#scanCommitted(range, snapshot),
     });
-    return {
+    const reader: PredicateReader = {
       read: (key) => {
         this.#use();
         const own = this.#writes.get(lockKeyOf(MAIN_TREE, key), mark);
@@ -338,6 +428,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
         snapshot.close();
       },
     };
+    const { readPrefix } = this.link;
+    return readPrefix === undefined ? reader : readingWhenDurable(reader, readPrefix);
   }
 
   /**
@@ -467,6 +559,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     const lockKey = lockKeyOf(MAIN_TREE, key);
     (this.#unchecked ??= new Set()).add(lockKey);
     this.#isUnordered = true;
+    this.#following = undefined; // the caller reads the row outside the snapshot
     await this.lock(key);
     this.checkCatalog();
     for (const catalog of this.#catalogs ?? []) {
@@ -616,6 +709,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#state = "committing";
     const writes = this.#writes;
     const unchecked = this.#unchecked;
+    const isLong = writes.sizeBytes > LONG_WRITES_BYTES || writes.lockKeySet !== undefined;
+    if (isLong) this.#following = undefined; // following takes an entry for each key
     return {
       owner: this,
       writes,
@@ -625,7 +720,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       queries: this.#queries,
       catalogs: this.#catalogs,
       locksAtCommit: this.options.mode === "optimistic" || unchecked !== undefined,
-      isLong: writes.sizeBytes > LONG_WRITES_BYTES || writes.lockKeySet !== undefined,
+      isLong,
       isUnordered: this.#isUnordered,
       holdsMemory: (this.#held?.bytes ?? 0) > 0,
     };
@@ -719,8 +814,23 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   #takeSnapshot(): Snapshot | undefined {
     if (this.options.isolation === "read-committed") return undefined;
     this.#hasRead = true;
-    this.#snapshot ??= this.#context.source.snapshot();
+    this.#snapshot ??= this.#openSnapshot();
     return this.#snapshot;
+  }
+
+  /** Opens a snapshot of the published state, or of the end of the chain if the transaction needs it. */
+  #openSnapshot(): Snapshot {
+    const { source, chain } = this.#context;
+    const published = source.snapshot();
+    const needsChain =
+      this.#following === "from-start" || (this.isFollowing && this.link.hasFollowed);
+    const prefix = needsChain ? chain.longest() : undefined;
+    if (prefix === undefined || prefix.timestamp <= published.timestamp) return published;
+    chain.noteRead(prefix);
+    this.link.readPrefix = prefix; // it contains whatever is undecided of an earlier one
+    const ahead = published.ahead(prefix.timestamp);
+    published.close();
+    return ahead;
   }
 
   async #writeLater(
@@ -807,7 +917,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
    */
   #catchUpWith(lockKey: string): void {
     this.#lockedLast = lockKey;
-    const { window, source } = this.#context;
+    const { window } = this.#context;
     const snapshot = this.#snapshot;
     if (snapshot === undefined && !this.#context.isInDoubt()) return;
     const timestamp = snapshot?.timestamp ?? this.#context.publishedTs();
@@ -817,8 +927,11 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       this.abort(this.#context.conflict(this, { lockKey }));
       this.#requireOpen();
     }
-    this.#snapshot = source.snapshot(); // all that it saw is the same there
-    snapshot?.close();
+    const next = this.#openSnapshot(); // all that it saw is the same there
+    // A failure may have cut the chain, and an older snapshot would lack what the transaction saw.
+    const isNewer = next.timestamp > timestamp;
+    if (isNewer) this.#snapshot = next;
+    (isNewer ? snapshot : next)?.close();
   }
 
   /** Whether all that it has read, and all that its open scans will read, is the same in the newest snapshot. */
@@ -851,6 +964,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   #requireOpen(): void {
+    if (this.link.readPrefix?.isLost === true && this.isOpen) this.abort(lostPredecessorError());
     if (this.#endedBy !== undefined) throw this.#endedBy;
     if (this.#state === "open") return;
     throw endedError(this.id, this.#state === "ended" ? "has ended" : "is being committed");
@@ -865,6 +979,19 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#context.releaseLocks(this, told);
     this.#context.ended(this, isCommitted);
   }
+}
+
+/** Makes each read wait until the prefix is durable, and fail if it is lost. */
+function readingWhenDurable(reader: PredicateReader, prefix: ChainPrefix): PredicateReader {
+  return {
+    read: (key) => prefix.untilDurable()?.then(() => reader.read(key)) ?? reader.read(key),
+    async *scan(range) {
+      await prefix.untilDurable();
+      yield* reader.scan(range);
+    },
+    readFirst: (range, limit) => (prefix.isDurable ? reader.readFirst(range, limit) : undefined),
+    close: () => reader.close(),
+  };
 }
 
 function without(writes: WriteSet, unchecked: ReadonlySet<string>): Pick<WriteSet, "lockKeys"> {

@@ -16,6 +16,7 @@ import {
 } from "@kvs/env/internal";
 import { MAIN_TREE } from "../base/batch-format.ts";
 import { type ChangeStage, type CommitLog, type WriteNumber } from "../store/commit-log.ts";
+import { CommitChain } from "../commit/commit-chain.ts";
 import { CommitPipeline } from "../commit/commit-pipeline.ts";
 import { type GuardedKeys } from "../isolation/lock-guards.ts";
 import { LockTable } from "../isolation/lock-table.ts";
@@ -27,6 +28,7 @@ import { type InFlightWrites, UNORDERED, type WriteCall } from "../commit/autoco
 import { ConflictWindow, type FoundConflict } from "../isolation/conflict-window.ts";
 import { DirectWrites } from "../commit/direct-writes.ts";
 import { DraftedWrite } from "./drafted-write.ts";
+import { FollowingSource } from "./following-source.ts";
 import { type Evaluator, type TreeKey } from "../commit/evaluation.ts";
 import {
   isInRange,
@@ -139,7 +141,8 @@ export class Transactions extends ManyFields {
   readonly #locks: LockTable;
   readonly #order: WriteOrder | undefined;
   readonly #window: ConflictWindow;
-  readonly #proposed = new ProposedRows();
+  readonly #proposed: ProposedRows;
+  readonly #chain: CommitChain;
   readonly #retries: Retries;
   readonly #hotKeys: HotKeys;
   /** By number. */
@@ -174,6 +177,8 @@ export class Transactions extends ManyFields {
     this.#environment = environment;
     this.#options = options;
     this.#window = new ConflictWindow(options.windowKeysMax, options.keySpaces);
+    this.#proposed = new ProposedRows(!log.appliesBeforeSync);
+    this.#chain = this.#makeChain();
     this.#epoch = random.nextUint32().toString(36);
     this.#locks = new LockTable({
       clock,
@@ -193,7 +198,7 @@ export class Transactions extends ManyFields {
         : new RewriteMemory(memory, clock, this.#locks);
     this.#pipeline = this.#makePipeline(log);
     this.directWrites = this.#makeDirectWrites();
-    this.#context = this.#makeContext();
+    this.#context = this.#makeContext(log);
     this.#prepared =
       tree === undefined
         ? undefined
@@ -662,6 +667,7 @@ export class Transactions extends ManyFields {
       window: this.#window,
       hotKeys: this.#hotKeys,
       proposed: this.#proposed,
+      chain: this.#chain,
       copies: this.#copies,
       writeMemory: this.#writeMemory,
       rewriteMemory: this.#rewriteMemory,
@@ -671,6 +677,16 @@ export class Transactions extends ManyFields {
       isUnobserved: () => this.#isUnobserved(),
       conflict: (transaction, found) => this.#conflict(transaction as Transaction, found),
       onEnded: () => this.#trimSometimes(),
+    });
+  }
+
+  #makeChain(): CommitChain {
+    return new CommitChain({
+      hooks: this.#environment.hooks,
+      source: this.#options.source,
+      window: this.#window,
+      proposed: this.#proposed,
+      isInDoubt: () => this.#pipeline.isInDoubt,
     });
   }
 
@@ -701,12 +717,14 @@ export class Transactions extends ManyFields {
     });
   }
 
-  #makeContext(): TransactionContext {
+  #makeContext(log: CommitLog): TransactionContext {
     const { source } = this.#options;
     const { clock } = this.#environment;
     return {
-      source,
+      source: log.appliesBeforeSync ? source : new FollowingSource(source, this.#proposed),
       window: this.#window,
+      chain: this.#chain,
+      proposed: this.#proposed,
       hotKeys: this.#hotKeys,
       turns: TurnBudget.of(clock),
       pipeline: this.#pipeline,
@@ -721,6 +739,7 @@ export class Transactions extends ManyFields {
       isInDoubt: () => this.#pipeline.isInDoubt,
       releaseLocks: (owner, error) => this.#locks.releaseAll(owner, error),
       conflict: (transaction, found) => this.#conflict(transaction, found),
+      ordered: (transaction) => this.#noteOrdered(transaction),
       ended: (owner, isCommitted) => this.#noteEnd(owner as Transaction, isCommitted),
     };
   }
@@ -738,6 +757,15 @@ export class Transactions extends ManyFields {
       return tooOldToValidate(transaction.id);
     if (isOfRead === true) this.#hotKeys.noteConflict(lockKey);
     return conflictError(transaction.id, this.#describe(lockKey), isOfRead);
+  }
+
+  /** Ends a transaction's priority before its commit is durable, if the next in line can read the commit. */
+  #noteOrdered(transaction: Transaction): void {
+    if (this.#locks.isGuarding(transaction)) {
+      if (!this.#chain.includes(transaction.link) || !this.#retries.tryPassOn(transaction)) return;
+      this.#locks.unguard(transaction);
+    }
+    transaction.onOrdered?.();
   }
 
   #noteEnd(transaction: Transaction, isCommitted: boolean): void {

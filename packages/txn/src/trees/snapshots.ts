@@ -27,6 +27,16 @@ export class Snapshot {
   }
 
   /**
+   * Internal to KVS.
+   * Opens a snapshot at a timestamp that is not published yet. It sees batches up to that timestamp
+   * as they are applied, so its reader must get their rows elsewhere until then.
+   */
+  ahead(timestamp: Timestamp): Snapshot {
+    assert(this.#isOpen && timestamp > this.timestamp, "the store still has the row versions");
+    return this.#registry.openAt(timestamp);
+  }
+
+  /**
    * Returns whether both snapshots come from the same store instance. A store that was closed and
    * reopened is a different instance.
    */
@@ -92,13 +102,10 @@ export class SnapshotRegistry {
     return low;
   }
 
-  /**
-   * Opens a snapshot at this timestamp, which must not be older than that of any snapshot opened
-   * before.
-   */
+  /** Opens a snapshot at the store's published timestamp, which is usually the newest. */
   open(timestamp: Timestamp): Snapshot {
     const newest = this.#timestamps.at(-1);
-    assert(newest === undefined || newest <= timestamp, "snapshots are opened in their order");
+    if (newest !== undefined && newest > timestamp) return this.openAt(timestamp);
     if (newest === timestamp) this.#counts[this.#counts.length - 1]!++;
     else {
       this.#timestamps.push(timestamp);
@@ -112,7 +119,7 @@ export class SnapshotRegistry {
    * Opens a snapshot at any timestamp. The caller must make sure that the store still has the row
    * versions of that time.
    */
-  openPast(timestamp: Timestamp): Snapshot {
+  openAt(timestamp: Timestamp): Snapshot {
     const at = this.#firstFrom(timestamp);
     if (this.#timestamps[at] !== timestamp) {
       this.#timestamps.splice(at, 0, timestamp);
@@ -123,7 +130,7 @@ export class SnapshotRegistry {
 
   /**
    * Opens another snapshot at a timestamp that is already registered. Only {@link Snapshot.share}
-   * and `openPast` call this.
+   * and `openAt` call this.
    */
   share(timestamp: Timestamp): Snapshot {
     const at = this.#timestamps.indexOf(timestamp);

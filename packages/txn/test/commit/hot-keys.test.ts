@@ -65,7 +65,7 @@ class Shop {
   async delayOf(writer: Transaction): Promise<number> {
     const startMs = this.clock.monotonicMs();
     const committed = writer.commit();
-    await until(this.clock, () => writer.decided !== undefined);
+    await until(this.clock, () => writer.link.decided !== undefined);
     const delayMs = this.clock.monotonicMs() - startMs;
     await committed;
     return delayMs;
@@ -152,7 +152,7 @@ test("the writer of a hot key lets its readers commit first, and waits no longer
     await sleep(shop.clock, 5);
     await second.rollback();
 
-    expect((await committed).version).toBeLessThan(await writer.decided!);
+    expect((await committed).version).toBeLessThan(await writer.link.decided!);
     expect(await delay).toBeLessThan(20);
   }));
 
@@ -310,7 +310,7 @@ test("a rollback does not stop a commit that waits for readers", () =>
 
     await writer.rollback();
 
-    expect([writer.isCommitting, writer.decided]).toEqual([true, undefined]);
+    expect([writer.isCommitting, writer.link.decided]).toEqual([true, undefined]);
     await reader.rollback();
     await committed;
   }));

@@ -91,7 +91,7 @@ test("who may follow gets the locks of one that is placed, and nobody else does"
   const [table] = makeTable();
   const [placed, stranger] = owners(table, 2);
   const nextWriter = new (class extends TestOwner {
-    readonly mayFollow = true;
+    readonly mayFollow = (): boolean => true;
     readonly followed: string[] = [];
     follow(key: string, holder: TestOwner): void {
       this.followed.push(`${key} of ${holder.id}`);
@@ -101,7 +101,7 @@ test("who may follow gets the locks of one that is placed, and nobody else does"
   await placed!.lock("b");
   const waiting = [nextWriter.lock("a"), stranger!.lock("b")];
 
-  table.passToNextWriters(placed!);
+  table.passToNextWriters(Object.assign(placed!, { canBeFollowed: true }));
 
   expect(table.holds(nextWriter, "a")).toBe(true);
   expect(await waiting[0]).toBe("held");
@@ -117,7 +117,7 @@ test("an owner that may follow does not overtake one that waits", async () => {
   await Object.assign(placed!, { canBeFollowed: true }).lock("k");
   void waiter!.lock("k");
 
-  void Object.assign(nextWriter!, { mayFollow: true, follow: () => undefined }).lock("k");
+  void Object.assign(nextWriter!, { mayFollow: () => true, follow: () => undefined }).lock("k");
   placed!.end();
 
   expect(table.holds(waiter!, "k")).toBe(true);

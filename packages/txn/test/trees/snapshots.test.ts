@@ -37,10 +37,16 @@ test("a closed snapshot is of no more use", () => {
   expect(() => snapshot.share()).toThrow(codeIs("TXN_SNAPSHOT_CLOSED"));
 });
 
-test("time goes forward: a snapshot before an open one is a bug", () => {
+test("a snapshot ahead of the store keeps its place when earlier ones are opened", () => {
   const registry = new SnapshotRegistry();
+  const published = registry.open(5);
+  published.ahead(9);
+  published.close();
+
   registry.open(7);
-  expect(() => registry.open(6)).toThrow("in their order");
+
+  expect(registry.oldest).toBe(7);
+  expect([registry.hasBetween(8, 9), registry.hasBetween(8, 10)]).toEqual([false, true]);
 });
 
 test("a snapshot shows the same through hundreds of writes, a checkpoint and vacuum", async () => {
