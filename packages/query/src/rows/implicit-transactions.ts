@@ -13,6 +13,8 @@
  * 4. A part of a longer write keeps no plain writer out. It fails instead, and its caller cuts it into shorter parts.
  * 5. A request that is killed leaves its queue, or is rolled back, unless its commit has begun.
  * 6. An optimistic request takes nothing for itself. It is repeated after random pauses, and fails if it keeps losing.
+ * 7. Any other request follows undecided commits (`Transaction.startFollowing`), so the next try need only wait until a
+ *    commit has its position in the log. A request responds, also with an error, only when all that it has read is durable.
  */
 import {
   KvsError,
@@ -49,6 +51,7 @@ type Body<T> = (rows: RowAccess) => Promise<T>;
 interface Writers {
   /** Held by the try that runs alone. */
   readonly mutex: Mutex;
+  /** The `Try.passed` of each shared try. */
   readonly shared: Set<Promise<unknown>>;
   requestCount: number;
 }
@@ -60,6 +63,13 @@ interface Request<T> {
   readonly writers: Writers;
   /** The id of its latest try. The next one keeps that one's age, which decides a deadlock. */
   lastTry?: string;
+}
+
+/** One run of a request's body, with its commit. */
+interface Try<T> {
+  readonly result: Promise<T>;
+  /** Resolves when the try has ended, or earlier if the next one can read its writes: rule 7. */
+  readonly passed: Promise<void>;
 }
 
 export class ImplicitTransactions {
@@ -95,7 +105,7 @@ export class ImplicitTransactions {
     const endMs = clock.monotonicMs() + LOCK_WAIT_MS;
     for (let tries = 1; ; tries++) {
       try {
-        return await this.#runOnce({ context, body }, LOCK_WAIT_MS, "optimistic");
+        return await this.#runOnce({ context, body }, LOCK_WAIT_MS, "optimistic", () => {});
       } catch (error) {
         await this.#requireRepeatable(error, context);
         if (clock.monotonicMs() > endMs) throw error;
@@ -152,58 +162,58 @@ export class ImplicitTransactions {
   async #runShared<T>(request: Request<T>): Promise<T> {
     const { mutex, shared } = request.writers;
     const lockWaitMs = request.scope.isPart === true ? SHORT_LOCK_WAIT_MS : LOCK_WAIT_MS;
-    const start = (): { readonly result: Promise<T> } => {
-      const result = this.#runOnce(request, lockWaitMs, "shared");
-      shared.add(result);
-      return { result };
+    const start = (): Try<T> => {
+      const started = this.#start(request, lockWaitMs, "shared");
+      shared.add(started.passed);
+      return started;
     };
-    const { result } = mutex.isHeld ? await inTurn(request, start) : start();
+    const { result, passed } = mutex.isHeld ? await inTurn(request, start) : start();
     try {
       return await result;
     } finally {
-      shared.delete(result);
+      shared.delete(passed);
     }
   }
 
-  #runAlone<T>(request: Request<T>, lockWaitMs: number): Promise<T> {
+  async #runAlone<T>(request: Request<T>, lockWaitMs: number): Promise<T> {
     const { shared } = request.writers;
-    return inTurn(request, async () => {
+    const { result } = await inTurn(request, async () => {
       const { promise: waited, resolve } = Promise.withResolvers<void>();
       const timer = this.#rows.clock.schedule(SHARED_WAIT_MS, resolve);
-      await Promise.race([Promise.allSettled(shared), waited]);
+      await Promise.race([Promise.all(shared), waited]);
       timer.cancel();
-      return this.#runOnce(
-        request,
-        lockWaitMs,
-        request.scope.isPart === true ? "shared" : request.scope,
-      );
+      const manner = request.scope.isPart === true ? "shared" : request.scope;
+      const started = this.#start(request, lockWaitMs, manner);
+      await started.passed;
+      return started;
     });
+    return result;
   }
 
-  /** @param manner A scope is one that all other writers are kept out of. */
+  #start<T>(request: Request<T>, lockWaitMs: number, manner: "shared" | WriteScope): Try<T> {
+    const { promise: passed, resolve } = Promise.withResolvers<void>();
+    const pass = (): void => resolve();
+    const result = this.#runOnce(request, lockWaitMs, manner, pass);
+    result.then(pass, pass);
+    return { result, passed };
+  }
+
+  /**
+   * @param manner A scope is one that all other writers are kept out of.
+   * @param onPassed See `Try.passed`.
+   */
   async #runOnce<T>(
     request: Pick<Request<T>, "context" | "body" | "lastTry">,
     lockTimeoutMs: number,
     manner: "shared" | "optimistic" | WriteScope,
+    onPassed: () => void,
   ): Promise<T> {
-    const { context, body, lastTry: retryOf } = request;
+    const { context, body } = request;
     const rows = this.#rows;
     const { kill } = context;
     throwIfCanceled(kill);
-    const transaction = rows.transactions.begin({
-      lockTimeoutMs,
-      timeoutMs: Infinity, // a pipeline may compute for minutes between two writes
-      retryOf,
-      mode: manner === "optimistic" ? manner : "pessimistic",
-      database: NO_DATABASE,
-      shareOwner: context.memoryQuota?.shareOwner,
-      writeBytesMax: context.writeBytesMax,
-    });
-    request.lastTry = transaction.id;
-    transaction.isAutocommit = true;
-    transaction.isCommitDue = true; // closing the database waits for it, as for every write that has begun
-    transaction.requester = context;
-    transaction.span = context.span;
+    const transaction = this.#begin(request, lockTimeoutMs, manner === "optimistic");
+    transaction.onOrdered = onPassed;
     const abort = (): void => {
       if (transaction.isOpen) transaction.abort(kill!.reason as KvsError);
     };
@@ -211,7 +221,15 @@ export class ImplicitTransactions {
     try {
       if (typeof manner === "object")
         await rows.transactions.prioritize(transaction, ...rangesOf(manner));
-      const result = await body(new TransactionRows(rows, transaction));
+      let result: T;
+      try {
+        result = await body(new TransactionRows(rows, transaction));
+      } catch (error) {
+        await transaction.rollback(); // others need not wait for its locks meanwhile
+        onPassed();
+        return await transaction.throwWhenDurable(error);
+      }
+      if (!transaction.hasWrites) onPassed(); // its commit only waits for the commits that it has read
       await commit(transaction, context);
       return result;
     } catch (error) {
@@ -222,6 +240,31 @@ export class ImplicitTransactions {
       kill?.removeEventListener("abort", abort);
       await transaction.rollback();
     }
+  }
+
+  #begin(
+    request: Pick<Request<unknown>, "context" | "lastTry">,
+    lockTimeoutMs: number,
+    isOptimistic: boolean,
+  ): Transaction {
+    const { context, lastTry: retryOf } = request;
+    const transaction = this.#rows.transactions.begin({
+      lockTimeoutMs,
+      timeoutMs: Infinity, // a pipeline may compute for minutes between two writes
+      retryOf,
+      mode: isOptimistic ? "optimistic" : "pessimistic",
+      database: NO_DATABASE,
+      shareOwner: context.memoryQuota?.shareOwner,
+      writeBytesMax: context.writeBytesMax,
+    });
+    request.lastTry = transaction.id;
+    transaction.isAutocommit = true;
+    transaction.isCommitDue = true; // closing the database waits for it, as for every write that has begun
+    transaction.requester = context;
+    transaction.span = context.span;
+    if (!isOptimistic)
+      transaction.startFollowing(retryOf === undefined ? "from-lock" : "from-start");
+    return transaction;
   }
 }
 
