@@ -106,7 +106,7 @@ export class RemoteExecutor implements DatabaseExecutor {
       sendRaw(path, BEGIN, 1, readBegun, (frame) => frame.document(document));
     const channel = options.isAhead === true ? dispatcher.beginAheadChannel() : undefined;
     if (channel?.transactionPrefix === undefined)
-      return new RemoteTransaction(dispatcher, await begin());
+      return new RemoteTransaction(dispatcher, await begin(), options.followsCommits);
     const serial = ++channel.lastBeginSerial;
     const id = `${channel.transactionPrefix}${serial}`;
     const encodedClaims = claims && encodeDocument(claims);
@@ -114,11 +114,8 @@ export class RemoteExecutor implements DatabaseExecutor {
     frame.uint(serial);
     frame.bytesIfAny(encodedClaims);
     frame.document(document);
-    const transaction = new RemoteTransaction(dispatcher, {
-      id,
-      number: AHEAD_NUMBERS_FROM + serial,
-      channel,
-    });
+    const begun = { id, number: AHEAD_NUMBERS_FROM + serial, channel };
+    const transaction = new RemoteTransaction(dispatcher, begun, options.followsCommits);
     transaction.awaitBegin(
       dispatcher.submitOn(channel, BEGIN_AHEAD, () => undefined, id),
       begin,

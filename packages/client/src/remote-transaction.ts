@@ -88,8 +88,13 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   #unconfirmed: UnconfirmedBegin | undefined;
   #written: WrittenRequest | undefined;
   #beginError: unknown;
+  /** See `BeginOptions.followsCommits`. Each ROLLBACK then asks the server to confirm the reads. */
+  readonly #followsCommits: boolean;
+  /** The response to the ROLLBACK, if the caller may have seen reads that need confirming. */
+  #confirmation: Promise<unknown> | undefined;
 
-  constructor(dispatcher: Dispatcher, begun: BegunTransaction) {
+  constructor(dispatcher: Dispatcher, begun: BegunTransaction, followsCommits = false) {
+    this.#followsCommits = followsCommits;
     this.id = begun.id;
     this.#number = begun.number;
     this.#channel = begun.channel;
@@ -138,13 +143,14 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   /** Ignores the requested consistency: the transaction determines what a read sees. */
   execute<R extends DataRequest>(
     request: R,
-    { span, afterWrites }: CallerContext,
+    { span, afterWrites, confirmsReads }: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (request.type === "commit") return this.#commit(span, afterWrites) as Promise<AnswerTo<R>>;
     const untraced = afterWrites === undefined ? this : this.#pathAfter(afterWrites);
     const path = pathWithSpan(untraced, span);
     if (request.type === "prepare") return this.#prepare(path, request) as Promise<AnswerTo<R>>;
-    if (request.type === "rollback") return this.#rollBack(path, request) as Promise<AnswerTo<R>>;
+    if (request.type === "rollback")
+      return this.#rollBack(path, request, confirmsReads) as Promise<AnswerTo<R>>;
     const response = sendRequest(path, request);
     if (afterWrites !== undefined) {
       const channel = this.#channel;
@@ -178,6 +184,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
       outer = AT_COMMIT;
     }
     if (outer !== kind) head.push(kind.code);
+    else if (kind.code === ROLLBACK.code && this.#followsCommits) head.push(1);
     const frame = this.#dispatcher.beginAdmittedOn(this.#channel, outer, head.length + fields);
     for (const field of head) frame.uint(field);
     return frame;
@@ -252,12 +259,27 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   async #rollBack(
     path: RequestPath,
     request: DataRequest & { readonly type: "rollback" },
+    confirmsReads = false,
   ): Promise<undefined> {
-    if (!this.isOpen) return;
-    const ended = sendRequest(path, request);
-    this.#end("has ended");
-    // If the request is lost, the server rolls the idle transaction back.
-    await Promise.resolve(ended).catch(() => undefined);
+    if (this.isOpen) {
+      const ended = Promise.resolve(sendRequest(path, request));
+      this.#end("has ended");
+      this.#noteRollback(ended);
+      // If the request is lost, the server rolls the idle transaction back.
+      await ended.catch(() => undefined);
+    }
+    if (!confirmsReads) return;
+    await this.#confirmation?.catch((error: unknown) => {
+      throw isKvsError(error) && error.outcome === "none"
+        ? error
+        : transactionLostError(this.id, error);
+    });
+  }
+
+  /** Until the begin is confirmed, no caller has seen a response. */
+  #noteRollback(response: Promise<unknown>): void {
+    response.catch(() => undefined);
+    if (this.#followsCommits && this.#unconfirmed === undefined) this.#confirmation ??= response;
   }
 
   async #commit(span: Span | undefined, afterWrites = 0): Promise<number> {
@@ -395,14 +417,16 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
 
   /** Sends a rollback without waiting for its response. */
   #sendRollback(): void {
-    if (!this.#channel.isAlive) return;
-    try {
-      this.#dispatcher.beginOn(this.#channel, ROLLBACK, 1).uint(this.#number);
-    } catch {
-      return; // the client is closing, and the transaction ends with its connection
-    }
-    const rolledBack = this.#dispatcher.submitOn(this.#channel, ROLLBACK, () => undefined, this.id);
-    rolledBack.catch(() => undefined);
+    this.#noteRollback(this.#requestRollback());
+  }
+
+  /** If this fails, the connection is lost or closing, and the transaction ends with it. */
+  async #requestRollback(): Promise<unknown> {
+    if (!this.#channel.isAlive) throw transactionLostError(this.id, undefined);
+    const frame = this.#dispatcher.beginOn(this.#channel, ROLLBACK, this.#followsCommits ? 2 : 1);
+    frame.uint(this.#number);
+    if (this.#followsCommits) frame.uint(1);
+    return this.#dispatcher.submitOn(this.#channel, ROLLBACK, () => undefined, this.id);
   }
 }
 

@@ -548,10 +548,13 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     retryOf: string | undefined,
   ): Promise<Transaction> {
     try {
+      const checked = checkTransactionOptions(given);
+      const { isolation = "serializable", readOnly = false } = checked;
       const options: BeginOptions = {
-        ...checkTransactionOptions(given),
+        ...checked,
         retryOf,
         isAhead: retryOf === undefined,
+        followsCommits: isolation === "serializable" && !readOnly,
       };
       return this.#transactionOver(await this.executor.begin(options), options);
     } catch (error) {

@@ -55,6 +55,11 @@ export interface BeginOptions extends TransactionOptions {
   readonly retryOf?: string | undefined;
   /** Lets a client return the transaction before its server has answered. A failure to begin then fails its requests. */
   readonly isAhead?: boolean | undefined;
+  /**
+   * Allows the transaction to read commits that have their position in the log, but are not durable yet. The caller must
+   * keep what it reads to itself until a commit, a prepare or a rollback with `confirmsReads` has succeeded.
+   */
+  readonly followsCommits?: boolean | undefined;
   /** The id that a server has promised for it. It has no form on the wire. */
   readonly id?: string | undefined;
   /** As `CallerContext.claims`, for all requests of the transaction. */
@@ -131,8 +136,7 @@ export function transactionOptionsDocument(
   options: Isolation | (BeginOptions & ShareOwned) | undefined,
 ): DocumentObject {
   if (typeof options !== "object") return { ...checkTransactionOptions(options) };
-  const { retryOf } = options;
-  return { ...forwardedOptions(options), ...(retryOf !== undefined && { retryOf }) };
+  return { ...forwardedOptions(options), ...attemptOptions(options) };
 }
 
 /**
@@ -163,8 +167,18 @@ function publicOptions({ isolation, mode, readOnly, timeoutMs }: BeginOptions): 
 export function readTransactionOptions(document: DocumentValue): BeginOptions {
   const isObject = typeof document === "object" && document !== null;
   const given = (isObject ? document : {}) as BeginOptions;
-  const [options, { retryOf }] = [publicOptions(given), given];
-  return typeof retryOf === "string" ? { ...options, retryOf } : options;
+  return { ...publicOptions(given), ...attemptOptions(given) };
+}
+
+/** The options that `Database.transaction` adds for an attempt. */
+function attemptOptions({ retryOf, followsCommits }: BeginOptions): {
+  readonly retryOf?: string;
+  readonly followsCommits?: true;
+} {
+  return {
+    ...(typeof retryOf === "string" && { retryOf }),
+    ...(followsCommits === true && { followsCommits }),
+  };
 }
 
 function requireOneOf(name: string, value: unknown, allowed: readonly unknown[]): void {

@@ -48,6 +48,16 @@ export interface CallerContext {
    * Otherwise the transaction is rolled back.
    */
   readonly afterWrites?: number | undefined;
+  /**
+   * Marks a write of `atCommit`, whose result nobody sees. It may read commits that are not durable
+   * yet, but fails only once they are. On the wire, `afterWrites` implies this.
+   */
+  readonly isAtCommit?: boolean | undefined;
+  /**
+   * Makes a rollback wait until all that its transaction has read is durable, and fail if that is
+   * lost or unknown. The transaction ends either way. See `BeginOptions.followsCommits`.
+   */
+  readonly confirmsReads?: boolean | undefined;
   /** How fresh the data of a read must be. */
   readonly consistency?: ReadConsistency | undefined;
   /**

@@ -192,6 +192,10 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     // A transaction that may write would make the collections that it reads and does not find.
     const forced = this.#deps.engine.rows.isReadOnly === true && { readOnly: true };
     const transaction = transactions.begin({ ...options, ...forced, database: this.#name });
+    // The callbacks that maintain a cluster's own records also read outside their transactions.
+    const isInternal = this.#name === this.#deps.engine.unloggedDatabase;
+    if (options.followsCommits === true && !isInternal)
+      transaction.startFollowing(options.retryOf === undefined ? "from-lock" : "from-start");
     const reserving = options.joins === undefined ? transactions.reserve(transaction) : undefined;
     if (reserving !== undefined) await reserving;
     const local = new LocalTransaction(this.#name, {

@@ -70,6 +70,8 @@ export class LocalTransaction
   readonly #store: RowStore;
   readonly #deps: RowExecutorDependencies;
   readonly #calls = new CallQueue();
+  /** Whether the transaction follows other commits only for the writes of `atCommit`. */
+  #followsAtCommit = false;
 
   constructor(database: string, deps: LocalTransactionDependencies) {
     const rows = new TransactionRows(deps.rows, deps.transaction);
@@ -105,18 +107,64 @@ export class LocalTransaction
       throw notUnderRules("using a transaction that was started without claims");
     const isOrdered = context.transaction !== undefined; // a server has a queue of its own
     const goesFirst = type === "rollback" && !this.#transaction.isCommitDue;
+    if (REQUEST_FORMATS[type].answer.type === "batches") {
+      const batches = this.#showingDurable(super.execute(request, context) as Batches<unknown>);
+      if (isOrdered) this.#transaction.span = context.span;
+      return (isOrdered ? batches : this.#inOrder(batches)) as AnswerTo<R>;
+    }
     if (isOrdered || goesFirst) return this.#run(request, context);
     const isRead = !isAboutTransaction(request) && REQUEST_FORMATS[type].access === "read";
-    if (isRead && REQUEST_FORMATS[type].answer.type === "batches") {
-      return this.#inOrder(super.execute(request, context) as Batches<unknown>) as AnswerTo<R>;
-    }
     if (type === "commit" || type === "prepare") this.#transaction.isCommitDue = true;
     if (!this.#calls.isFree(isRead)) return this.#executeLater(request, context, isRead);
     return this.#executeNow(request, context, isRead);
   }
 
-  /** The waits for locks and the commit that follow belong to the span of this request. */
+  /**
+   * Lets a write of `atCommit` follow other commits, whoever has begun the transaction. Any other
+   * call then waits until these are durable, because it would show their rows to the caller.
+   */
   #run<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (context.isAtCommit === true) return this.#runAtCommit(request, context);
+    const isEnd = request.type === "commit" || request.type === "rollback";
+    const durable = isEnd ? undefined : this.#untilDurable();
+    if (durable === undefined) return this.#start(request, context);
+    return durable.then<AnswerTo<R>>(() => this.#start(request, context));
+  }
+
+  async #runAtCommit<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): Promise<AnswerTo<R>> {
+    if (!this.#transaction.isFollowing) {
+      this.#followsAtCommit = true;
+      this.#transaction.startFollowing("from-lock");
+    }
+    try {
+      return await this.#start(request, context);
+    } catch (error) {
+      return this.#transaction.throwWhenDurable(error);
+    }
+  }
+
+  #untilDurable(): Promise<unknown> | undefined {
+    return this.#followsAtCommit ? this.#transaction.stopFollowing() : undefined;
+  }
+
+  /** A cursor that is still open may take a step between the writes of `atCommit`. */
+  #showingDurable<T>(batches: Batches<T>): Batches<T> {
+    return {
+      next: (itemsMax, bytesMax) =>
+        this.#untilDurable()?.then(() => batches.next(itemsMax, bytesMax)) ??
+        batches.next(itemsMax, bytesMax),
+      close: () => batches.close(),
+    };
+  }
+
+  /** The waits for locks and the commit that follow belong to the span of this request. */
+  #start<R extends DataRequest>(
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
@@ -276,8 +324,17 @@ export class LocalTransaction
     }
   }
 
-  async rollback(): Promise<undefined> {
-    await this.#transaction.rollback();
+  async rollback(
+    _request: RequestOf<"rollback">,
+    { confirmsReads }: RequestContext,
+  ): Promise<undefined> {
+    const transaction = this.#transaction;
+    await transaction.rollback();
+    if (confirmsReads !== true) return;
+    // After a conflict, the retry need not wait for the outcome of the commits that were read.
+    const { abortReason, link } = transaction;
+    if (abortReason?.retryable === true && link.readPrefix?.isDurable === false) throw abortReason;
+    await transaction.stopFollowing();
   }
 }
 

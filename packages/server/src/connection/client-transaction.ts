@@ -70,8 +70,14 @@ export class ClientTransaction implements Executor {
     given: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { type } = request;
-    const context = { ...given, transaction: this.id, hold: holdNothing, afterWrites: undefined };
     const { afterWrites } = given;
+    const context = {
+      ...given,
+      transaction: this.id,
+      hold: holdNothing,
+      afterWrites: undefined,
+      isAtCommit: afterWrites !== undefined && type !== "commit",
+    };
     if (REQUEST_FORMATS[type].answer.type === "batches") {
       return this.#openCursor(request, context) as AnswerTo<R>;
     }
@@ -107,11 +113,16 @@ export class ClientTransaction implements Executor {
     if (!isFirst || waiting !== undefined) void this.#enqueue(isFirst ? () => waiting : wait);
   }
 
-  /** Rolls back at once, which fails the queued calls. A requested commit or prepare goes first. */
-  rollback(): Promise<unknown> {
+  /**
+   * Rolls back at once, which fails the queued calls. A requested commit or prepare goes first.
+   *
+   * @param confirmsReads See `CallerContext.confirmsReads`. It is ignored after such a request,
+   *   because a retryable error would deny that the commit may have taken effect.
+   */
+  rollback(confirmsReads = false): Promise<unknown> {
     if (this.#isCommitRequested) return this.#enqueue(() => this.#rollBack());
     this.#markEnded();
-    return this.#rollBack();
+    return this.#rollBack(confirmsReads);
   }
 
   /** Rolls back on the server's initiative. Waiting calls fail with `reason`. */
@@ -125,8 +136,8 @@ export class ClientTransaction implements Executor {
     return this.#rollBack();
   }
 
-  async #rollBack(): Promise<void> {
-    await this.#inner.execute({ type: "rollback" }, {});
+  async #rollBack(confirmsReads = false): Promise<void> {
+    await this.#inner.execute({ type: "rollback" }, { confirmsReads });
   }
 
   /**

@@ -7,7 +7,7 @@
  * refers to the `ClientRequest`, which would keep the whole frame in memory.
  */
 import { type DocumentObject, decodeDocument } from "@kvs/codec";
-import { CancelSource } from "@kvs/env";
+import { CancelSource, KvsError } from "@kvs/env";
 import {
   type Batches,
   type CallerContext,
@@ -265,13 +265,20 @@ const handlePrepare: Handler = ({ transactions, responder }, request, reader) =>
   responder.respondLater(request, transactions.removeAfter(number, prepared), NOTHING);
 };
 
-/** ROLLBACK transaction → nothing. It also succeeds if the transaction has ended. */
+/**
+ * ROLLBACK transaction, confirmsReads? → nothing. It also succeeds if the transaction has ended,
+ * unless it is to confirm the reads of a transaction that has been forgotten.
+ */
 const handleRollback: Handler = ({ transactions, responder }, request, reader) => {
   const number = reader.uint();
+  const confirmsReads = reader.uintIfAny() === 1;
   const transaction = transactions.find(number);
   transactions.remove(number);
-  if (transaction === undefined) responder.respond(request, undefined, NOTHING);
-  else responder.respondLater(request, transaction.rollback(), NOTHING);
+  if (transaction !== undefined)
+    return responder.respondLater(request, transaction.rollback(confirmsReads), NOTHING);
+  if (!confirmsReads) return responder.respond(request, undefined, NOTHING);
+  const message = `transaction ${number} of this connection has ended, and its reads can no longer be confirmed; retry the transaction`;
+  throw new KvsError("TXN_CONFLICT", message, { outcome: "none", retryable: true });
 };
 
 /** OPEN_SESSION → session. */

@@ -5,6 +5,7 @@
  * 2. If the executor `takesAtCommit`, writes and commit are sent without waiting. Each says how many writes must have
  *    succeeded before it, so a write that is refused anywhere on its way stops the rest. Other executors get them one by one.
  * 3. Calls that follow the commit wait for it, so none comes between the writes. So does the `close` of the database.
+ * 4. The writes may read commits that are not durable yet. So a write's error is thrown only once those are durable.
  */
 import type { Key } from "@kvs/codec";
 import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env/internal";
@@ -69,6 +70,10 @@ const WRITES = [
 
 /** The writes that are sent at a time. They share one deadline, and count among the requests that a server admits. */
 const UNANSWERED_MAX = 256;
+
+const AT_COMMIT: CallerContext = { isAtCommit: true };
+/** The context of a rollback that confirms the transaction's reads. */
+export const CONFIRMING: CallerContext = { confirmsReads: true };
 
 /** Implements `AtCommit`. */
 export class NotingWrites implements AtCommit {
@@ -189,7 +194,13 @@ export class NotedWrites implements Executor {
       if (this.#undoing !== undefined) await this.#undoing;
       return await this.#send(this.#writes.splice(0), end, context);
     } catch (error) {
-      await attempt(this.#inner, { type: "rollback" }, PLAIN).catch(() => undefined);
+      const isFinal = isKvsError(error) && error.outcome === "none" && !error.retryable;
+      const confirms = isFinal && error.code !== "DEADLINE_EXCEEDED";
+      await attempt(this.#inner, { type: "rollback" }, confirms ? CONFIRMING : PLAIN).catch(
+        (doubt: unknown) => {
+          if (confirms && isKvsError(doubt) && doubt.retryable) throw doubt; // rule 4
+        },
+      );
       throw error;
     } finally {
       ended();
@@ -215,7 +226,7 @@ export class NotedWrites implements Executor {
     for (const [afterWrites, write] of writes.entries()) {
       const unansweredMax = isTogether && inner.isCongested !== true ? UNANSWERED_MAX : 1;
       if (unanswered.length >= unansweredMax) await requireSuccess(unanswered);
-      const answer = write.run(inner, isTogether ? { afterWrites } : PLAIN);
+      const answer = write.run(inner, isTogether ? { afterWrites } : AT_COMMIT);
       answer.catch(() => undefined); // only the first failure is reported
       unanswered.push(answer);
     }

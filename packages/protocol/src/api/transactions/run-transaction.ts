@@ -19,6 +19,8 @@ interface Attempt extends Pick<Transaction, "id" | "rollback"> {
   commit(): Promise<unknown>;
   /** As that of `ExecutorTransaction`. */
   sendSingly?(): void;
+  /** As that of `ExecutorTransaction`. */
+  rollBackAndConfirm?(): Promise<void>;
 }
 
 /** The dependencies of `runTransaction`. */
@@ -102,7 +104,9 @@ async function runOnce<R, T extends Attempt>(
   try {
     result = await body(tx);
   } catch (error) {
-    await tx.rollback().catch(() => undefined); // the body's error is more useful
+    // The body may have read a commit that is not durable yet. If that is lost, it must run again.
+    if (tx.rollBackAndConfirm !== undefined && mayRevealData(error)) await tx.rollBackAndConfirm();
+    else await tx.rollback().catch(() => undefined); // the body's error is more useful
     throw waitedForItself(error, tx) ?? error;
   }
   try {
@@ -111,6 +115,12 @@ async function runOnce<R, T extends Attempt>(
     if (!isPrepared(error)) throw error;
   }
   return result;
+}
+
+/** Whether an error of a body may depend on what the body has read. */
+function mayRevealData(error: unknown): boolean {
+  if (mayRepeat(error)) return false;
+  return !isKvsError(error, "DEADLINE_EXCEEDED", "TXN_ENDED", "CLIENT_CLOSED");
 }
 
 /**

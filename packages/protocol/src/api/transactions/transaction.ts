@@ -1,7 +1,13 @@
 import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
-import { KvsError } from "@kvs/env";
+import { KvsError, isKvsError } from "@kvs/env";
 import { describeGiven, badArgument } from "../../base/arguments.ts";
-import { type AtCommit, NotedWrites, NotingWrites, type RunningCommits } from "./at-commit.ts";
+import {
+  type AtCommit,
+  CONFIRMING,
+  NotedWrites,
+  NotingWrites,
+  type RunningCommits,
+} from "./at-commit.ts";
 import { CallerStackExecutor } from "../caller-stack.ts";
 import type { Declarations } from "../collections/declarations.ts";
 import { type Collection, ExecutorCollection } from "../collections/collection.ts";
@@ -145,6 +151,8 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   /** Those of the database handle. Absent in a migration. */
   readonly declarations: Declarations | undefined;
   readonly #calls: Executor;
+  /** The result of the first commit or prepare. */
+  #ending: number | Promise<unknown> | undefined = undefined;
 
   static {
     adviseOnMisnamedCalls(this.prototype, "tx");
@@ -257,17 +265,37 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   }
 
   async commit(write?: NumberedWrite): Promise<{ readonly version: number }> {
-    return { version: await this.#calls.execute({ type: "commit" }, { write }) };
+    const committed = this.#calls.execute({ type: "commit" }, { write });
+    this.#ending ??= committed;
+    return { version: await committed };
   }
 
   async prepare(globalId: string, options?: PrepareOptions): Promise<void> {
     checkGlobalId(globalId);
     const coordinator = checkPrepareOptions(options);
-    await this.#calls.execute({ type: "prepare", globalId, coordinator }, PLAIN);
+    const prepared = this.#calls.execute({ type: "prepare", globalId, coordinator }, PLAIN);
+    this.#ending ??= Promise.resolve(prepared);
+    await prepared;
   }
 
   async rollback(): Promise<void> {
     await this.#calls.execute({ type: "rollback" }, PLAIN);
+  }
+
+  /**
+   * Rolls back, and waits until all that the transaction has read is durable. If the caller has
+   * committed or prepared the transaction itself, then that outcome counts.
+   *
+   * @throws {KvsError} If the reads are not known to be durable. The error is retryable only if the
+   *   transaction has had no effect.
+   */
+  async rollBackAndConfirm(): Promise<void> {
+    try {
+      if (this.#ending !== undefined) return void (await this.#ending);
+    } catch (error) {
+      if (!isKvsError(error) || error.retryable || error.outcome !== "none") throw error;
+    }
+    await this.#calls.execute({ type: "rollback" }, CONFIRMING);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

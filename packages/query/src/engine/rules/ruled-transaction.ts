@@ -18,11 +18,12 @@ import { type RuledExecutor, rethrowPlainly } from "./ruled-executor.ts";
 
 /**
  * The options of a ruled transaction. Only a serializable one notices that a lookup has changed. A pessimistic one could lock
- * a hidden document, and a retry could reserve a range of them.
+ * a hidden document, and a retry could reserve a range of them. Access must not rest on a commit that can still fail.
  */
 export function ruledOptions(options: BeginOptions): BeginOptions {
   if (options.joins !== undefined) throw notUnderRules("a transaction across several databases");
-  return { ...options, isolation: "serializable", mode: "optimistic", retryOf: undefined };
+  const plain = { retryOf: undefined, followsCommits: false };
+  return { ...options, ...plain, isolation: "serializable", mode: "optimistic" };
 }
 
 export interface RuledTransactionParts {
