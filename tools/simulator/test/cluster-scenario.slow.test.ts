@@ -45,6 +45,22 @@ test(
 );
 
 test(
+  "transactions that follow each other show nothing that a failover takes back",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canRoll: false };
+    const plain = { hasIndexes: false, requestBytes: undefined, losesMounts: false };
+    const busy = { hasHotTransactions: true, thinkMs: 20, timeoutMs: 10_000, safetyMs: 5000 };
+    const overrides = { ...calm, ...plain, ...busy, nodes: ["n1", "n2", "n3"] };
+
+    const { violations, probes } = await new ClusterRun(3, {}, overrides).run();
+
+    expect(violations).toEqual([]);
+    expect(probes.get("txn.chain-broken")).toBeGreaterThan(0);
+  },
+);
+
+test(
   "transactions that read fields by projections are serializable",
   { timeout: TIMEOUT_MS },
   async () => {

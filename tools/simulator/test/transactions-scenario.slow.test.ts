@@ -29,6 +29,8 @@ const HAS_TO_COME: readonly string[] = [
   "locks in doubt checked",
   "committed in two stores",
   "committed without an answer",
+  "txn.chain-formed",
+  "txn.chain-broken",
 ];
 
 test(

@@ -1,5 +1,6 @@
 import { allowedKinds } from "@kvs/sim/internal";
 import { type Scenario } from "../scenario.ts";
+import { BUSY_LEADER_FAULT } from "./cluster/chain-breaker.ts";
 import { CLIENT_FAULT, SILENT_CLIENT_FAULT } from "./cluster/client-trouble.ts";
 import { ClusterRun } from "./cluster/cluster-run.ts";
 import { FULL_FOLLOWERS_FAULT } from "./cluster/full-followers.ts";
@@ -14,6 +15,8 @@ import { SEEDS_PER_STRESS, STRESS_FAULTS } from "./stress.ts";
 const SEEDS_PER_SCHEDULE = 5;
 /** One in so many seeds has the workload `FieldLists`. */
 const SEEDS_PER_FIELD_LISTS = 8;
+/** One in so many seeds has the workload `HotTransactions`. */
+const SEEDS_PER_HOT_TRANSACTIONS = 4;
 
 /** Whole clusters of the real server, with the real client, under every fault that connections endure. */
 export const clusterScenario: Scenario = {
@@ -41,6 +44,7 @@ export const clusterScenario: Scenario = {
     ...allowedKinds({}),
     CLIENT_FAULT,
     SILENT_CLIENT_FAULT,
+    BUSY_LEADER_FAULT,
     ROLLING_FAULT,
     MISSING_DISK_FAULT,
     ADDRESS_FAULT,
@@ -53,6 +57,7 @@ export const clusterScenario: Scenario = {
     new ClusterRun(seed, options, {
       verifies: seed % SEEDS_PER_SCHEDULE === SEEDS_PER_SCHEDULE - 1,
       hasFieldLists: seed % SEEDS_PER_FIELD_LISTS === 0,
+      hasHotTransactions: seed % SEEDS_PER_HOT_TRANSACTIONS === SEEDS_PER_HOT_TRANSACTIONS - 1,
       hasSlowReads: hasSlowReads(seed),
       // Transfers end transactions, so they would hide whether a leader can stay.
       ...(seed % SEEDS_PER_STRESS === 0 && { hasStress: true, canTransfer: false }),

@@ -52,6 +52,8 @@ export interface ClusterKnobs {
   readonly hasHotKeys: boolean;
   /** Whether transactions also read the fields of shared documents by projections. */
   readonly hasFieldLists?: boolean;
+  /** Whether the run has the workload `HotTransactions`, and a `ChainBreaker`. */
+  readonly hasHotTransactions?: boolean;
   /** Whether scheduled verifications run during the faults. */
   readonly verifies?: boolean;
   /** Whether the run has a phase of `Stress`. */

@@ -16,6 +16,7 @@ import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace, hasBeenFull } from "../disk-space.ts";
 import { createModelWorkloads } from "../model/model.ts";
 import { slowDownReads } from "../slow-reads.ts";
+import { ChainBreaker } from "./chain-breaker.ts";
 import { connect, openerOfOther } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
 import { ClusterClient } from "./cluster-client.ts";
@@ -35,6 +36,7 @@ import { RunDriver } from "./run-driver.ts";
 import { type Workload } from "./workload.ts";
 import { FieldLists } from "./workloads/field-lists.ts";
 import { HotKeys } from "./workloads/hot-keys.ts";
+import { HotTransactions } from "./workloads/hot-transactions.ts";
 import { LongValues } from "./workloads/long-values.ts";
 import { createWorkloads } from "./workloads/workloads.ts";
 
@@ -153,6 +155,7 @@ export class ClusterRun {
   #startTroubles(): Trouble[] {
     const { fleet, simulation } = this;
     const { cutsMs, canRoll, losesMounts, canMove, diskBytes, nodes } = fleet.deps.knobs;
+    const { hasHotTransactions, fillsFollowers } = fleet.deps.knobs;
     const random = this.#random.split("troubles");
     const troubles = this.#extension?.startTroubles() ?? [];
     if (cutsMs !== undefined) {
@@ -174,6 +177,11 @@ export class ClusterRun {
       const addresses = new NewAddresses(fleet, random.split("addresses"));
       addresses.start();
       troubles.push(addresses);
+    }
+    if (hasHotTransactions === true && nodes.length > 1 && !fillsFollowers) {
+      const breaker = new ChainBreaker(fleet, random.split("chains"));
+      breaker.start();
+      troubles.push(breaker);
     }
     for (const name of diskBytes === undefined ? [] : nodes) {
       troubles.push(new DiskSpace(simulation, fleet.host(name), random.split(name)));
@@ -332,6 +340,7 @@ function workloadsOf(knobs: ClusterKnobs, seed: number, isFull: () => boolean): 
     ...createWorkloads().toSpliced(1, 0, ...indexed),
     ...(requestBytes === undefined ? [] : [new LongValues()]),
     ...(hasHotKeys ? [new HotKeys()] : []),
+    ...(knobs.hasHotTransactions === true ? [new HotTransactions()] : []),
     ...(knobs.hasFieldLists === true ? [new FieldLists()] : []),
   ];
 }

@@ -71,6 +71,9 @@ export class Client {
       ...options,
       isolation,
     });
+    const { followingShare } = this.knobs;
+    if (followingShare > 0 && this.random.chance(followingShare))
+      transaction.startFollowing(this.random.chance(0.3) ? "from-start" : "from-lock");
     return new WitnessedTransaction({
       store: live.store,
       witness: live.witness,
@@ -111,7 +114,8 @@ export class Client {
   noteFailure(error: unknown, tx: WitnessedTransaction): void {
     if (!isKvsError(error) || error.outcome !== "none" || !error.retryable) throw error;
     const { code, details } = error;
-    const isOverflow = code === "TXN_CONFLICT" && details["key"] === undefined;
+    const hasNoKey = code === "TXN_CONFLICT" && details["key"] === undefined;
+    const isOverflow = hasNoKey && details["transaction"] !== undefined;
     this.notes.count(isOverflow ? "window overflow" : (FAILURES[code] ?? code));
     const { id, options } = tx.transaction;
     if (options.readOnly && WRITERS_CODES.has(code)) {

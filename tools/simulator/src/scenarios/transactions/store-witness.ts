@@ -81,7 +81,7 @@ export class StoreWitness {
 
   /** It has no effect, for certain. */
   failed(record: TransactionRecord): void {
-    this.#addReads(record, this.#numbers.now());
+    if (!record.hasUndecidedReads()) this.#addReads(record, this.#numbers.now());
     this.#end(record, "fail");
   }
 
@@ -119,8 +119,12 @@ export class StoreWitness {
 
   #settleUnknown(found: FoundRows): void {
     const hidden = overwrittenAmong(this.#unknown, found);
+    const newest = Math.max(0, ...Array.from(found.values(), ({ version }) => version));
     for (const record of this.#unknown) {
-      const version = versionOf(record, found);
+      // Followers may have overwritten all its rows. It is in the log if a later commit is.
+      const { promisedVersion = Infinity } = record;
+      const version =
+        versionOf(record, found) ?? (promisedVersion <= newest ? promisedVersion : undefined);
       if (version === undefined) continue;
       this.foundAfterCrash++;
       const { writes, commitAskedAt: invokedAt } = record;

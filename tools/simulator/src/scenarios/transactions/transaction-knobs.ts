@@ -30,10 +30,13 @@ export interface TransactionKnobs {
   readonly farMs: number;
   /** Whether autocommit writes read what is not durable yet. */
   readonly readsNewest: boolean;
+  /** Share of the transactions that may read what is not durable yet. Only serializable ones do. */
+  readonly followingShare: number;
 }
 
-export function drawTransactionKnobs(random: Random): TransactionKnobs {
-  const isolation = random.chance(0.25) ? "serializable" : pick(random, LEVELS);
+/** @param hasChains Whether transactions follow each other's commits. */
+export function drawTransactionKnobs(random: Random, hasChains: boolean): TransactionKnobs {
+  const isolation = hasChains || random.chance(0.25) ? "serializable" : pick(random, LEVELS);
   return {
     isolation,
     strongerShare: random.chance(0.3) ? 0.3 : 0,
@@ -57,5 +60,6 @@ export function drawTransactionKnobs(random: Random): TransactionKnobs {
     crashShare: random.chance(0.2) ? 0 : 0.5,
     farMs: pick(random, [0, 0.3, 3]),
     readsNewest: random.chance(0.5),
+    followingShare: hasChains ? pick(random, [0.5, 0.9, 1]) : 0,
   };
 }

@@ -41,6 +41,10 @@ export class TransactionRecord {
   commitAskedAt = 0;
   /** What it read at, when it was committed or prepared. */
   readTimestamp: number | undefined;
+  /** The version that the log has promised its commit, if it has. */
+  promisedVersion: number | undefined;
+  /** Whether it has read commits that are not known to be durable. Such reads count only if it commits. */
+  hasUndecidedReads: () => boolean = () => false;
   #steps: Step[] = [];
 
   constructor(id: number, process: number, isolation: Isolation, invokedAt: number) {

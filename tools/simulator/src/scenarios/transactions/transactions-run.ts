@@ -35,6 +35,11 @@ const LIVES_MAX = 40;
 const LIVENESS_MS = 300_000;
 const SUPERVISOR_MS = 50;
 const STEP_MS = 1000;
+/** In one of so many seeds, transactions follow each other. Syncs are then slow, so that chains grow. */
+const SEEDS_PER_CHAINS = 4;
+const CHAINS_SYNC_MICROS = 3000;
+/** The chance that a sync fails if a transaction has read an undecided commit since the last one. */
+const CHAIN_SYNC_FAILED = 0.05;
 
 /** One seed: stores that live through many lives, their clients, and what these were told. */
 export class TransactionsRun {
@@ -53,13 +58,15 @@ export class TransactionsRun {
   #lives = 0;
   #syncFailed = 0;
   #callsToCrash = 0;
+  /** The number of chains that had formed before the latest sync. */
+  #chainCount = 0;
 
   constructor(seed: number, options: SeedOptions) {
     this.#options = options;
     const random = createRandom(seed).split("transactions");
     this.#random = random;
     this.#calls = random.split("calls");
-    this.#knobs = drawTransactionKnobs(random.split("knobs"));
+    this.#knobs = drawTransactionKnobs(random.split("knobs"), seed % SEEDS_PER_CHAINS === 0);
     const { onTrace } = options;
     this.#simulation = new Simulation({
       seed,
@@ -77,7 +84,7 @@ export class TransactionsRun {
       new Ring(),
       new OnCall(isKept),
       new UniqueNames(isKept),
-      new Counters(),
+      new Counters(this.#knobs.followingShare > 0 ? 15 : 2),
       new Forgotten(),
       new DeadlockCircles(),
       new PreparedOnes(),
@@ -119,8 +126,10 @@ export class TransactionsRun {
     const random = this.#random.split("plan");
     const plan = drawFaultPlan(random, { canFailDisks: random.chance(0.3), canCrashAll: false });
     const { syncFailed = 0, ...calls } = plan.disk.calls;
+    const hasChains = this.#knobs.followingShare > 0;
     this.#syncFailed = syncFailed;
-    return { ...plan, network: NO_FAULTS.network, disk: { ...plan.disk, calls } };
+    const slowed = hasChains ? { ...calls, syncMicros: CHAINS_SYNC_MICROS } : calls;
+    return { ...plan, network: NO_FAULTS.network, disk: { ...plan.disk, calls: slowed } };
   }
 
   /** One process: it opens and closes the stores until all transactions are used up. */
@@ -170,10 +179,18 @@ export class TransactionsRun {
     if (this.#callsToCrash > 0 && --this.#callsToCrash === 0) {
       this.#simulation.after(0, () => this.#crash());
     }
-    if (!SYNCS.has(call.operation) || !this.#calls.chance(this.#syncFailed)) return undefined;
+    if (!SYNCS.has(call.operation) || !this.#calls.chance(this.#nextSyncFailed())) return undefined;
     // A file system that fails there goes read-only: the machine has to start anew.
     if (call.operation === "syncDirectory") this.#simulation.after(0, () => this.#crash());
     return { type: "error", code: "DISK_IO" };
+  }
+
+  /** Returns the chance that the sync which begins now fails. */
+  #nextSyncFailed(): number {
+    if (this.#knobs.followingShare === 0) return this.#syncFailed;
+    const before = this.#chainCount;
+    this.#chainCount = this.#simulation.hooks.probes()["txn.chain-formed"] ?? 0;
+    return this.#chainCount > before ? CHAIN_SYNC_FAILED : this.#syncFailed;
   }
 
   #crash(): void {

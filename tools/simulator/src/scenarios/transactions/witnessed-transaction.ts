@@ -51,6 +51,9 @@ export class WitnessedTransaction {
     this.#deps = deps;
     this.transaction = deps.transaction;
     this.record = deps.record;
+    const { link } = deps.transaction;
+    deps.record.hasUndecidedReads = () => link.readPrefix?.isDurable === false;
+    deps.transaction.onOrdered = () => void (deps.record.promisedVersion = link.version);
   }
 
   async get(key: string): Promise<TaggedValue | undefined> {

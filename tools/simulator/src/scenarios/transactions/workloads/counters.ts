@@ -9,11 +9,16 @@ const COUNTERS = 2;
 
 /** Counters that transactions and autocommit writes add to: each that was answered counts once. */
 export class Counters implements Workload {
-  readonly weight = 2;
+  readonly weight: number;
   /** By key: what was answered, and what may have happened besides. */
   readonly #added = new Map<string, { certain: number; unknown: number }>();
 
+  constructor(weight: number) {
+    this.weight = weight;
+  }
+
   async step(client: Client): Promise<void> {
+    if (client.knobs.followingShare > 0 && client.random.chance(0.2)) return lookOnly(client);
     const key = `k/${client.random.below(COUNTERS)}`;
     const added = this.#added.get(key) ?? { certain: 0, unknown: 0 };
     this.#added.set(key, added);
@@ -77,4 +82,9 @@ export class Counters implements Workload {
       return false;
     }
   }
+}
+
+/** Locks and reads a counter, and commits without a write. What it has read must be durable then. */
+async function lookOnly(client: Client): Promise<void> {
+  await client.attempt((tx) => tx.getForUpdate(`k/${client.random.below(COUNTERS)}`));
 }
