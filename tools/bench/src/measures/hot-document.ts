@@ -11,6 +11,8 @@ const NEAR = { roundTripMs: 2, syncMs: 3 };
 const FAR = { roundTripMs: 30, syncMs: 3 };
 /** The queue has this many jobs for each millisecond of a run. A run ends early if they are used up. */
 const JOBS_PER_MS = 2;
+/** The links run in this process, so encoding a longer insert would delay the heartbeats. */
+const INSERT_JOBS = 500;
 
 /** Transactions a second, by how they reach the total. */
 export interface HotTransactionRates {
@@ -64,8 +66,11 @@ export async function runSortedClaims(
   await using client = await connectDriver(url, { directConnection: true, writeConcern });
   const jobs = client.db("shop").collection("jobs");
   const count = JOBS_PER_MS * durationMs;
-  await jobs.insertMany(Array.from({ length: count }, (_, at) => ({ state: "new", at })));
   await jobs.createIndex({ state: 1, at: 1 });
+  for (let first = 0; first < count; first += INSERT_JOBS) {
+    const some = Array.from({ length: INSERT_JOBS }, (_, at) => ({ state: "new", at: first + at }));
+    await jobs.insertMany(some);
+  }
   const claimed = new Set<unknown>();
 
   return await measureRate(durationMs, count, async () => {
