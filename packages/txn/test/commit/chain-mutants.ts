@@ -10,7 +10,7 @@ export const mutants = [
     file: "packages/txn/src/commit/commit-pipeline.ts",
     find: "      if (durable !== undefined) await durable;\n      return { version };",
     replace: "      durable?.catch(() => undefined);\n      return { version };",
-    tests: { [CHAIN]: "a commit without writes waits", [CLUSTER]: "and then returns, runs again" },
+    tests: { [CHAIN]: "a commit without writes waits", [CLUSTER]: "a callback that has read" },
     seeds: { transactions: 4, cluster: 63 },
   },
   {
@@ -123,7 +123,7 @@ export const mutants = [
     file: "packages/protocol/src/api/transactions/run-transaction.ts",
     find: "tx.rollBackAndConfirm !== undefined && mayRevealData(error)",
     replace: "false",
-    tests: { [CLUSTER]: "and then throws, runs again" },
+    tests: { [CLUSTER]: "a callback that has read" },
     seeds: { cluster: 75 },
   },
   {
