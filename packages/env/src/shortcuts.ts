@@ -26,7 +26,7 @@ export const SHORTCUTS = {
   },
   "leaf-count": { savedPercent: 91, does: "counts the rows of a B-tree leaf without reading them" },
   "stored-count": {
-    savedPercent: 99,
+    savedPercent: 96,
     does: "takes the count of a whole collection from a counter",
   },
   "unordered-scan": {
