@@ -1,10 +1,10 @@
 import { statSync } from "node:fs";
-import { type Command, Option } from "commander";
+import { type Command } from "commander";
 import type { TargetFlags, VerifyFlags } from "./commands/backups.ts";
 import type { RestoreFlags } from "./commands/restore.ts";
 import { withHelpArgument } from "./help.ts";
 import { type Invocation, callersPath } from "./invocation.ts";
-import { count } from "./options.ts";
+import { count, reading, refuseTwoSources } from "./options.ts";
 import { moment } from "./time-argument.ts";
 
 export const FROM =
@@ -33,8 +33,8 @@ export function addBackupCommands(program: Command, shared: Shared): void {
   const backup = program
     .command("backup")
     .description("create, verify and restore backup files and continuous backups");
-  withHelpArgument(backup.command("create <file>"))
-    .description("copy all databases of a running server into a file; - is standard output")
+  reading(withHelpArgument(backup.command("create <file>")))
+    .description("copy all databases of a server or a folder into a file; - is standard output")
     .action(async (file: string, _flags: object, command: Command) =>
       (await import("./commands/backup.ts")).backup(shared.invocationOf(command), file),
     );
@@ -48,16 +48,16 @@ export function addBackupCommands(program: Command, shared: Shared): void {
 
 /** Adds the commands for continuous backups: `list`, `log` and `take`. */
 function addTargetCommands(parent: Command, { invocationOf, keyOptions }: Shared): void {
-  const reading = (name: string): Command =>
+  const fromTarget = (name: string): Command =>
     keyOptions(parent.command(name).requiredOption("--from <url>", FROM));
-  reading("list")
+  fromTarget("list")
     .description(
       "print the time range that a continuous backup can restore; exit code 1 if nothing can be restored, or part of the backup is missing",
     )
     .action(async (flags: TargetFlags, command: Command) =>
       (await import("./commands/backups.ts")).list(invocationOf(command), flags),
     );
-  reading("log")
+  fromTarget("log")
     .description(
       "list the drops and large deletions in a continuous backup, each with the --at value that undoes it",
     )
@@ -123,16 +123,14 @@ function addRestoreCommand(
     .option("--data-dir <folder>", "restore into this data directory", defaultDataDir)
     .option("--from <url>", FROM);
   restorePointOptions(restore)
-    .addOption(
-      new Option(
-        "--collection <name>",
-        "restore only this collection, into the server at --url",
-      ).conflicts("dataDir"),
+    .option(
+      "--collection <name>",
+      "restore only this collection, into the server at --url or the existing folder in --data-dir",
     )
     .option("--into <name>", "give the restored collection this name (default: its original name)")
     .option(
       "--database <name>",
-      "read the collection from this database in the backup (default: the database in --url)",
+      "read the collection from this database in the backup (default: the database in --url); with --data-dir, also restore into it",
     )
     .option(
       "--scratch-dir <folder>",
@@ -159,7 +157,11 @@ function addRestoreCommand(
         );
       }
       const { restoreCollection } = await import("./commands/restore-collection.ts");
-      return restoreCollection(invocation, flags.collection, flags as RestoreFlags);
+      refuseTwoSources(command);
+      const hasFolder = command.getOptionValueSource("dataDir") === "cli";
+      const folder = hasFolder ? { ...flags, isWritable: true } : undefined;
+      const target = { ...invocation, options: { ...invocation.options, folder } };
+      return restoreCollection(target, flags.collection, flags as RestoreFlags);
     },
   );
 }

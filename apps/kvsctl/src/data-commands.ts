@@ -16,6 +16,7 @@ import {
   extendedJson,
   reading,
   readingAt,
+  writing,
 } from "./options.ts";
 import { durationIn, size } from "./quantity-arguments.ts";
 
@@ -128,7 +129,7 @@ export function addSearchCommand(program: Command, invocationOf: InvocationOf): 
 }
 
 export function addUpdateCommand(program: Command, invocationOf: InvocationOf): void {
-  queryOptions(program.command("update <collection> <id> [change]"))
+  queryOptions(writing(program.command("update <collection> <id> [change]")))
     .summary("update documents by id or by a filter")
     .description(
       'update documents with operators, such as {"$set":{…}}, or with a pipeline; exit code 1 if none matches, except with --many',
@@ -176,10 +177,9 @@ function addDatabaseCommands(program: Command, invocationOf: InvocationOf): void
     .action(async (_flags, command: Command) =>
       (await load.catalog()).listDatabases(invocationOf(command)),
     );
-  database
-    .command("delete <name>")
+  writing(database.command("delete <name>"))
     .description(
-      "delete all keys and collections of a database; --url must select the same database",
+      "delete all keys and collections of a database; --url or --database must select the same database",
     )
     .option("--yes", "do not ask for confirmation")
     .action(async (name: string, flags: { yes?: boolean }, command: Command) =>
@@ -194,7 +194,7 @@ function addCollectionCommands(program: Command, invocationOf: InvocationOf): vo
     .action(async (_flags, command: Command) =>
       (await load.catalog()).listCollections(invocationOf(command)),
     );
-  limitOptions(validatorOptions(collection.command("create <name>")))
+  limitOptions(validatorOptions(writing(collection.command("create <name>"))))
     .description(
       "create a collection with options; a collection without options is created by its first write",
     )
@@ -212,29 +212,26 @@ function addCollectionCommands(program: Command, invocationOf: InvocationOf): vo
     .action(async (name: string, flags: CollectionFlags, command: Command) =>
       (await load.catalog()).createCollection(invocationOf(command), name, flags),
     );
-  limitOptions(validatorOptions(collection.command("set <name>")))
+  limitOptions(validatorOptions(writing(collection.command("set <name>"))))
     .description(
       "change a collection's limits, retention or validator; a new validator checks only later writes",
     )
     .action(async (name: string, flags: CollectionFlags, command: Command) =>
       (await load.catalog()).changeCollection(invocationOf(command), name, flags),
     );
-  collection
-    .command("rename <name> <new-name>")
+  writing(collection.command("rename <name> <new-name>"))
     .description("rename a collection, in one commit")
     .option("--drop-target", "delete an existing collection that has the new name")
     .action(async (name: string, to: string, flags: { dropTarget?: boolean }, command: Command) =>
       (await load.catalog()).renameCollection(invocationOf(command), name, to, flags),
     );
-  collection
-    .command("empty <name>")
+  writing(collection.command("empty <name>"))
     .description("delete all documents of a collection, but keep the collection")
     .option("--yes", "do not ask for confirmation")
     .action(async (name: string, flags: DeleteFlags, command: Command) =>
       (await load.changeDocuments()).empty(invocationOf(command), name, flags),
     );
-  collection
-    .command("delete <name>")
+  writing(collection.command("delete <name>"))
     .description("delete a collection and all its documents")
     .option("--yes", "do not ask for confirmation")
     .action(async (name: string, flags: DeleteFlags, command: Command) =>
@@ -251,8 +248,7 @@ function addChangeLogCommands(program: Command, invocationOf: InvocationOf): voi
     .action(async (_flags, command: Command) =>
       (await load.catalog()).showChangeLog(invocationOf(command)),
     );
-  log
-    .command("set")
+  writing(log.command("set"))
     .description("change the given settings of the change log, for all databases")
     .addOption(
       new Option(

@@ -1,8 +1,9 @@
 /**
- * Opens the folder of `--data-dir` for the commands that read.
+ * Opens the folder of `--data-dir` for every data command.
  *
- * A store recovers when it is opened, and a server's newest writes may be in the cluster's log alone. Both are replayed
- * on a disk that keeps its changes in memory, so the files stay as they are. The folder's lock is the real one.
+ * A store recovers when it is opened, and a server's newest writes may be in the cluster's log alone. For a command that only
+ * reads, both are replayed on a disk that keeps its changes in memory, so the files stay as they are. The folder's lock is the
+ * real one.
  *
  * If an application has the folder open as shared, its process answers instead.
  */
@@ -15,15 +16,30 @@ import {
   checkDatabaseName,
 } from "@kvs/protocol/internal";
 import { openEngine } from "@kvs/query/internal";
-import { type ServerOptions, type StoppedNode, findStoppedNode } from "@kvs/server/internal";
+import {
+  ReplicatedNode,
+  type ServerOptions,
+  type StoppedNode,
+  findStoppedNode,
+} from "@kvs/server/internal";
 import { CLUSTER_DATABASE, CopyOnWriteDisk } from "@kvs/server/backup/internal";
+import { type Store, type StoreOptions, listKeys } from "@kvs/txn/internal";
 import { encryptionOf, keysOf } from "./commands/encryption.ts";
-import { MEMORY_BYTES, openAlone, requireData } from "./commands/stopped-data.ts";
+import { describeUse, requireData } from "./commands/stopped-data.ts";
 import { type Guard, guardedDatabase } from "./guarded-database.ts";
 import { CommandFailure, type FolderFlags, callersPath } from "./invocation.ts";
 import { joinShared } from "./shared-data.ts";
 
+/** Page cache of a store that a command opens for itself. */
+const MEMORY_BYTES: number = 64 << 20;
+/** The only member of a single server's cluster while a command has its folder open. It never listens. */
+const ALONE = { name: "kvsctl", host: "127.0.0.1", port: 1 };
+
 export interface DataFolder {
+  /** Whether a running application executes the requests. */
+  readonly isShared: boolean;
+  /** The store, unless the folder is shared. */
+  readonly store?: Store;
   /** Nobody needs to close the database. */
   open(name: string): Promise<Database>;
   close(): Promise<void>;
@@ -46,54 +62,87 @@ export interface FolderAccess {
 /** @throws {CommandFailure} if the folder is missing, in use, encrypted and without its keys, or may lack the newest writes. */
 export async function openFolder(flags: FolderFlags, access: FolderAccess): Promise<DataFolder> {
   const real = { ...createNodeEnvironment(), slowQueryMs: access.slowQueryMs };
+  const isWritable = access.isWritable === true;
+  const found = await inspectFolder(real, flags, isWritable);
+  const environment = isWritable ? real : { ...real, disk: new CopyOnWriteDisk(real.disk) };
   const folder =
-    (await joinShared(real, flags)) ??
-    (await openOn(
-      access.isWritable === true ? real : { ...real, disk: new CopyOnWriteDisk(real.disk) },
-      flags,
-      access,
-    ).catch((error: unknown) => {
+    (await joinShared(real, found.options)) ??
+    (await openHere(environment, flags.dataDir, found, access).catch((error: unknown) => {
       if (!isKvsError(error, "DISK_LOCKED")) throw error;
-      const { owner } = error.details;
-      const who = owner === undefined ? "a server or an application" : `process ${owner}`;
-      const advice =
-        `stop that process first, or if it is a server, ${access.wayToServer ?? "omit --data-dir to connect to it"}. ` +
-        "An application does not need to stop if it opens the directory with {shared: true}";
-      throw new CommandFailure(`${flags.dataDir} is in use by ${who}; ${advice}`, { cause: error });
+      const otherWay =
+        found.node.log === undefined
+          ? "let it open the directory with {shared: true}"
+          : (access.wayToServer ?? "omit --data-dir to connect to it");
+      const message = `${describeUse(flags.dataDir, found.node, error)}; stop it first, or ${otherWay}`;
+      throw new CommandFailure(message, { cause: error });
     }));
-  if (access.isWritable === true) return folder;
+  if (isWritable) return folder;
   const open = async (name: string): Promise<Database> =>
     guardedDatabase(real, await folder.open(name), refuseWrites);
   return { ...folder, open };
 }
 
-async function openOn(
+interface FoundFolder {
+  readonly node: StoppedNode;
+  /** The folder's real path, and the master keys if it needs them. */
+  readonly options: Pick<StoreOptions, "path" | "encryption">;
+}
+
+/**
+ * Checks that a folder has data, and that the flags name its keys. A command that writes may also
+ * start a database in an empty directory.
+ */
+async function inspectFolder(
   environment: Environment,
   flags: FolderFlags,
-  access: FolderAccess,
-): Promise<DataFolder> {
+  isWritable: boolean,
+): Promise<FoundFolder> {
   const { dataDir } = flags;
   const path = withoutLinks(callersPath(dataDir));
   const found = await environment.disk.stat(path);
   if (found?.type !== "directory") {
-    const problem =
-      found === undefined ? `the directory ${dataDir} does not exist` : `${dataDir} is a file`;
-    throw new CommandFailure(`${problem}; specify the data directory with --data-dir`);
+    const isAbsent = found === undefined;
+    const problem = isAbsent ? `the directory ${dataDir} does not exist` : `${dataDir} is a file`;
+    const otherWay = isAbsent && isWritable ? ", or create it to start a new database" : "";
+    throw new CommandFailure(`${problem}; specify the data directory with --data-dir${otherWay}`);
   }
-  const stopped = await findStoppedNode(environment, path);
-  const { store, log, memberCount, follower } = stopped;
-  await requireData(environment, store.path, flags);
-  const encryption = encryptionOf(flags);
-  if (encryption.encryption === undefined) await keysOf(environment, store.path, flags); // names the flags if it needs keys
+  const node = await findStoppedNode(environment, path);
+  const keys = encryptionOf(flags);
+  if (isWritable && (await environment.disk.list(path)).length === 0)
+    return { node, options: { path, ...keys } };
+  await requireData(environment, node.store.path, flags);
+  if (keys.encryption === undefined) await keysOf(environment, node.store.path, flags); // names the flags if it needs keys
+  else if ((await listKeys(environment, node.store.path)) === undefined) {
+    // A store that is opened with keys encrypts its data, which would lock the application out.
+    process.stderr.write(`kvsctl: ${dataDir} is not encrypted, so it is opened without the keys\n`);
+    return { node, options: { path } };
+  }
+  return { node, options: { path, ...keys } };
+}
+
+/** Opens the store in this process, as its server or its application would. */
+async function openHere(
+  environment: Environment,
+  dataDir: string,
+  { node: stopped, options }: FoundFolder,
+  access: FolderAccess,
+): Promise<DataFolder> {
+  const { log, memberCount, follower } = stopped;
   refuseStale(dataDir, stopped, access);
+  const store = { ...options, memoryBytes: MEMORY_BYTES };
   const isSingleServer = log !== undefined && memberCount === 1 && follower === undefined;
   if (isSingleServer && access.isStoreOnly !== true) {
-    const node = await openAlone(environment, { ...flags, dataDir: path });
-    const served = { databases: node, clusterControl: node, nodeId: node.name };
-    return { open: (name) => node.open(name), close: () => node.close(), served };
+    const cluster = { nodeName: ALONE.name, nodes: [ALONE] };
+    const node = await ReplicatedNode.open(environment, { cluster, store });
+    return {
+      isShared: false,
+      store: node.store,
+      open: (name) => node.open(name),
+      close: () => node.close(),
+      served: { databases: node, clusterControl: node, nodeId: node.name },
+    };
   }
-  const options = { ...store, ...encryption, memoryBytes: MEMORY_BYTES };
-  const opened = await openEngine(environment, options);
+  const opened = await openEngine(environment, { ...store, ...stopped.store });
   const { engine } = opened;
   const open = (name: string): Promise<HostedDatabase> => {
     checkDatabaseName(name);
@@ -101,6 +150,8 @@ async function openOn(
   };
   const databases = { open, lockWaits: () => engine.lockWaits(), replica: engine.replica };
   return {
+    isShared: false,
+    store: opened.store,
     open: async (name) => guardedDatabase(environment, await open(name), hideOwn),
     close: () => opened.close(),
     served: { databases },

@@ -115,6 +115,7 @@ tenant move acme --to kvss://root@db2.example.org:5000
 audit verify audit-log
 audit show audit-log --failed --since 2h
 backup create monday.copy
+backup create data.copy --data-dir ./data
 backup list --from s3://backups/kvs
 backup log --from s3://backups/kvs
 backup verify monday.copy

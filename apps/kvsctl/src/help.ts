@@ -36,11 +36,13 @@ Examples:
   kvsctl put greeting hello
   kvsctl import people people.csv
   kvsctl find people '{"filter":{"age":{"$gt":30}}}'
+  kvsctl index create people email --data-dir ./data
   kvsctl user create ada --role admin
   kvsctl cluster status --url kvs://db.example.org:5000
   kvsctl backup create monday.copy
   kvsctl backup restore monday.copy --data-dir restored
 
+Add --data-dir <folder> to a data command to use a folder instead of a server.
 Run "kvsctl <command> --help" for a command's arguments and options.
 Run "kvsctl --help-all" for all commands and global options.`;
 

@@ -1,7 +1,7 @@
 import { dirname, resolve } from "node:path";
 import type { ReadNotes } from "@kvs/codec/internal";
 import type { ClientOptions, ConnectedDatabase, CredentialOptions } from "@kvs/client";
-import { closestName, isKvsError } from "@kvs/env/internal";
+import { assert, closestName, isKvsError } from "@kvs/env/internal";
 import type { Consistency, Database } from "@kvs/protocol";
 import type { OfflineFlags } from "./commands/encryption.ts";
 import { Output } from "./output.ts";
@@ -21,12 +21,14 @@ export interface GlobalOptions {
   readonly consistency: Consistency | undefined;
   /** Of a command that reads the past. */
   readonly at?: Moment | undefined;
-  /** Of a command that reads. With a `dataDir`, it reads that folder in place of the server. */
+  /** The folder options of a data command. With a `dataDir`, it uses that folder and no server. */
   readonly folder?: Partial<FolderFlags> | undefined;
 }
 
 export interface FolderFlags extends OfflineFlags {
   readonly database?: string;
+  /** Whether the command is declared as `writing`. */
+  readonly isWritable?: boolean;
 }
 
 /** As a shell reports a program that Ctrl-C ended. */
@@ -45,9 +47,9 @@ export function newInvocation(options: GlobalOptions): Invocation {
   return { options, output: new Output(options.json) };
 }
 
-type ConnectOptions = Pick<ClientOptions, "directConnection" | "name">;
+export type ConnectOptions = Pick<ClientOptions, "directConnection" | "name">;
 
-/** Runs `body` with a connection, and closes it. */
+/** Runs `body` with a connection, and closes it. Data commands call `withSource` instead. */
 export async function withDatabase<T>(
   invocation: Invocation,
   body: (database: ConnectedDatabase) => Promise<T>,
@@ -65,7 +67,8 @@ export async function connectTo(
   options: GlobalOptions,
   more: ConnectOptions,
 ): Promise<ConnectedDatabase> {
-  const { url, timeout, consistency } = options;
+  const { url, timeout, consistency, folder } = options;
+  assert(folder?.dataDir === undefined, "a command that was given a folder uses no server");
   const { connect } = await import("@kvs/client"); // a third of the start, and not for all commands
   return connect(url, {
     ...(await options.credentials?.(url)),

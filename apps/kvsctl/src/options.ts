@@ -1,32 +1,56 @@
 /** Options and parsers of arguments that several commands share. */
 import type { Consistency } from "@kvs/protocol";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { FolderFlags } from "./invocation.ts";
+import type { FolderFlags, GlobalOptions } from "./invocation.ts";
 import { moment } from "./time-argument.ts";
 
 /** As docs/consistency.md explains them. */
 const CONSISTENCIES: readonly Consistency[] = ["linearizable", "bounded", "local"];
 
-/** Tells the `--data-dir` of `reading` from that of a command which repairs or restores a folder. */
-class SourceOption extends Option {}
+/** The `--data-dir` of a command that runs on a server or on a folder, through `withSource`. */
+class SourceOption extends Option {
+  readonly isWritable: boolean;
 
-/** Options of commands that read by `withSource`: from a server, maybe older data, or from a folder. */
-export function reading(command: Command): Command {
+  constructor(isWritable: boolean) {
+    const verb = isWritable ? "change" : "read";
+    super(
+      "--data-dir <folder>",
+      `${verb} this data directory instead of a server; no other process may have it open, except with {shared: true}`,
+    );
+    this.isWritable = isWritable;
+  }
+}
+
+/**
+ * Adds the options of a command that only reads: from a server, maybe older data, or from a folder.
+ *
+ * @param defaultDataDir The default folder of a command that never asks a server.
+ */
+export function reading(command: Command, defaultDataDir?: string): Command {
   const consistency = new Option("--consistency <level>", "read at this consistency level");
-  return sourceOptions(command.addOption(consistency.choices(CONSISTENCIES)), "read");
+  command.addOption(consistency.choices(CONSISTENCIES));
+  return sourceOptions(command, new SourceOption(false).default(defaultDataDir));
 }
 
-/** Options of commands that write by `withSource`: to a server, or to a folder. */
+/** Adds the options of a command that writes to a server or to a folder. */
 export function writing(command: Command): Command {
-  return sourceOptions(command, "change");
+  return sourceOptions(command, new SourceOption(true));
 }
 
-function sourceOptions(command: Command, verb: string): Command {
-  const help = `${verb} this data directory instead of a server; no other process may have it open, except with {shared: true}`;
-  return keyOptions(
-    command
-      .addOption(new SourceOption("--data-dir <folder>", help))
-      .option("--database <name>", "use this database in --data-dir (default: default)"),
+function sourceOptions(command: Command, dataDir: SourceOption): Command {
+  command
+    .addOption(dataDir)
+    .option("--database <name>", "use this database in --data-dir (default: default)");
+  return keyOptions(command).hook("preAction", refuseTwoSources);
+}
+
+/** Refuses a command line that names both a server and a folder. `KVS_URL` is only a default. */
+export function refuseTwoSources(command: Command): void {
+  const isGiven = (name: string): boolean =>
+    command.getOptionValueSourceWithGlobals(name) === "cli";
+  if (!isGiven("url") || !isGiven("dataDir")) return;
+  command.error(
+    "error: specify either --url or --data-dir, not both; in a folder, --database selects the database",
   );
 }
 
@@ -36,10 +60,10 @@ export function readingAt(command: Command): Command {
   return reading(command).option("--at <moment>", help, moment);
 }
 
-/** What the options of `reading` say about a folder; `undefined` for a command without them. */
-export function folderFlagsOf(command: Command): Partial<FolderFlags> | undefined {
-  const isReading = command.options.some((option) => option instanceof SourceOption);
-  return isReading ? command.opts<Partial<FolderFlags>>() : undefined;
+/** Returns the folder options of `reading` or `writing`, or `undefined` if the command has none. */
+export function folderFlagsOf(command: Command): GlobalOptions["folder"] {
+  const option = command.options.find((each) => each instanceof SourceOption);
+  return option && { ...command.opts<Partial<FolderFlags>>(), isWritable: option.isWritable };
 }
 
 export function keyOptions(command: Command): Command {

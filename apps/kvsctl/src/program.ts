@@ -12,7 +12,6 @@ import { HISTORY_LEVELS, type HistoryFlags } from "./commands/history-levels.ts"
 import type { ExportFlags } from "./commands/export.ts";
 import type { ImportFlags } from "./commands/import.ts";
 import type { IndexChangeFlags, IndexFlags } from "./commands/indexes.ts";
-import type { PreparedFlags } from "./commands/in-doubt.ts";
 import type { ScanFlags, WriteFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import type { SchemaFlags } from "./commands/schema.ts";
@@ -42,6 +41,7 @@ import {
   keyOptions,
   reading,
   readingAt,
+  writing,
 } from "./options.ts";
 import { addQueueCommands } from "./queue-commands.ts";
 import { addRulesCommands } from "./rules-commands.ts";
@@ -52,11 +52,11 @@ import type { JsonFlags } from "./output.ts";
 
 /** What a command needs is loaded when it is called: most of them need a quarter of all modules. */
 const load = {
+  backup: () => import("./commands/backup.ts"),
   changeDocuments: () => import("./commands/change-documents.ts"),
   cluster: () => import("./commands/cluster.ts"),
   completion: () => import("./commands/completion.ts"),
   compact: () => import("./commands/compact.ts"),
-  copy: () => import("./commands/copy.ts"),
   demo: () => import("./commands/demo.ts"),
   documents: () => import("./commands/documents.ts"),
   export: () => import("./commands/export.ts"),
@@ -83,7 +83,7 @@ const DEFAULT_DATA_DIR = "./kvs-data";
 /** Every command of kvsctl. */
 export function createProgram(version: string): Command {
   const program = new SuggestingCommand("kvsctl")
-    .description("Reads and writes a KVS server's data, administers it, and inspects its files.")
+    .description("Reads and writes the data of a KVS server or folder, and administers it.")
     .version(version)
     .showHelpAfterError("(run kvsctl --help for usage)")
     .showSuggestionAfterError()
@@ -159,8 +159,7 @@ function addKeyCommands(program: Command): void {
     .action(async (key: string, flags: JsonFlags, command: Command) =>
       (await load.keyValue()).get(invocationOf(command), key, flags),
     );
-  program
-    .command("put <key> <value>")
+  writing(program.command("put <key> <value>"))
     .description(
       "set a key's value, which is stored as JSON if it parses, and otherwise as a string",
     )
@@ -173,8 +172,7 @@ function addKeyCommands(program: Command): void {
     .action(async (key: string, value: string, flags: WriteFlags, command: Command) =>
       (await load.keyValue()).put(invocationOf(command), key, value, flags),
     );
-  program
-    .command("del <key>")
+  writing(program.command("del <key>"))
     .description("delete a key; exit code 1 if it does not exist")
     .option("--if-version <version>", "delete only if the key has this version", count)
     .action(async (key: string, flags: WriteFlags, command: Command) =>
@@ -200,15 +198,13 @@ function addStoreCommands(program: Command): void {
   reading(program.command("stats"))
     .description("print database statistics, such as sizes and transaction counts")
     .action(async (_flags, command: Command) => (await load.stats()).stats(invocationOf(command)));
-  program
-    .command("compact")
-    .description("release unused disk space while the server runs")
+  writing(program.command("compact"))
+    .description("release unused disk space")
     .option("--convert", "convert long values on a 0.2.0 server too; later releases always do")
     .action(async (flags: { convert?: boolean }, command: Command) =>
       (await load.compact()).compact(invocationOf(command), flags),
     );
-  program
-    .command("checkpoint")
+  writing(program.command("checkpoint"))
     .description("write modified pages to disk now, to shorten crash recovery")
     .action(async (_flags, command: Command) =>
       (await load.compact()).checkpoint(invocationOf(command)),
@@ -228,8 +224,7 @@ function addDocumentCommands(program: Command): void {
       async (collection: string, query: string | undefined, flags: FindFlags, command: Command) =>
         (await load.documents()).find(invocationOf(command), collection, query ?? "{}", flags),
     );
-  program
-    .command("insert <collection> <document>")
+  writing(program.command("insert <collection> <document>"))
     .description("insert a document")
     .action(async (collection: string, document: string, _flags, command: Command) =>
       (await load.documents()).insert(invocationOf(command), collection, document),
@@ -245,8 +240,7 @@ type ReplaceArguments = [
 ];
 
 function addChangeCommands(program: Command): void {
-  program
-    .command("replace <collection> <id> <document>")
+  writing(program.command("replace <collection> <id> <document>"))
     .description("replace a document; exit code 1 if it does not exist")
     .option("--upsert", "insert the document if it does not exist")
     .action(async (...[collection, id, document, flags, command]: ReplaceArguments) =>
@@ -257,8 +251,7 @@ function addChangeCommands(program: Command): void {
         flags,
       ),
     );
-  program
-    .command("delete <collection> [id...]")
+  writing(program.command("delete <collection> [id...]"))
     .description("delete documents by their ids, or by a filter")
     .option(
       "--filter <filter>",
@@ -271,8 +264,7 @@ function addChangeCommands(program: Command): void {
 }
 
 function addFileCommands(program: Command): void {
-  program
-    .command("import <collection> <file>")
+  writing(program.command("import <collection> <file>"))
     .description("import a JSON, GeoJSON or CSV file into a collection; - is standard input")
     .addOption(formatOption())
     .addOption(extendedJson("read the input only as"))
@@ -351,8 +343,7 @@ function formatOption(): Option {
 
 function addIndexCommands(program: Command): void {
   const index = program.command("index").description("manage a collection's indexes");
-  index
-    .command("create <collection> <fields>")
+  writing(index.command("create <collection> <fields>"))
     .description('create an index on one field, or on several, such as {"country":1,"size":-1}')
     .option("--name <name>", "name the index (default: derived from its fields and sort orders)")
     .option("--unique", "reject documents with a duplicate index key")
@@ -389,8 +380,7 @@ function addIndexCommands(program: Command): void {
     .action(async (collection: string, _flags, command: Command) =>
       (await load.indexes()).listIndexes(invocationOf(command), collection),
     );
-  index
-    .command("set <collection> <name>")
+  writing(index.command("set <collection> <name>"))
     .description("hide or unhide an index, or change its expiry time")
     .addOption(
       new Option("--hide", "hide the index from queries, but keep it up to date").conflicts(
@@ -406,8 +396,7 @@ function addIndexCommands(program: Command): void {
     .action(async (collection: string, name: string, flags: IndexChangeFlags, command: Command) =>
       (await load.indexes()).changeIndex(invocationOf(command), collection, name, flags),
     );
-  index
-    .command("delete <collection> <name>")
+  writing(index.command("delete <collection> <name>"))
     .description("delete an index; exit code 1 if it does not exist")
     .action(async (collection: string, name: string, _flags, command: Command) =>
       (await load.indexes()).dropIndex(invocationOf(command), collection, name),
@@ -416,8 +405,7 @@ function addIndexCommands(program: Command): void {
 
 function addSchemaCommands(program: Command): void {
   const schema = program.command("schema").description("manage a collection's JSON Schema");
-  schema
-    .command("set <collection> <schema>")
+  writing(schema.command("set <collection> <schema>"))
     .description(
       "enforce a JSON Schema, given as JSON or a file, and list the documents that violate it",
     )
@@ -436,8 +424,7 @@ function addSchemaCommands(program: Command): void {
     .action(async (collection: string, given: string | undefined, _flags, command: Command) =>
       (await load.schema()).checkSchema(invocationOf(command), collection, given),
     );
-  schema
-    .command("delete <collection>")
+  writing(schema.command("delete <collection>"))
     .description("delete the schema; exit code 1 if there is none")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.schema()).dropSchema(invocationOf(command), collection),
@@ -453,8 +440,7 @@ function addMigrationCommands(program: Command): void {
     .action(async (_flags, command: Command) =>
       (await load.migrations()).showMigrations(invocationOf(command)),
     );
-  migrations
-    .command("undeclare")
+  writing(migrations.command("undeclare"))
     .description(
       "remove the collections' declarations, so that migrate() accepts an earlier or modified definition; documents are kept",
     )
@@ -509,7 +495,7 @@ function addClusterCommands(program: Command): void {
     .action(async (node: string, _flags, command: Command) =>
       (await load.cluster()).removeNode(invocationOf(command), node),
     );
-  serverOrFolder(cluster.command("verify"))
+  reading(cluster.command("verify"))
     .description(
       "compare the data of all nodes, and check pages and indexes; exit code 0 if all checks pass",
     )
@@ -594,14 +580,14 @@ function addTransactionCommands(program: Command): void {
       (await load.inDoubt()).listInDoubt(invocationOf(command)),
     );
   for (const decision of ["commit", "rollback"] as const) {
-    serverOrFolder(txn.command(`${decision} <id>`))
+    writing(txn.command(`${decision} <id>`))
       .description(
         `${decision === "commit" ? "commit" : "roll back"} a prepared transaction without its coordinator`,
       )
-      .action(async (globalId: string, flags: PreparedFlags, command: Command) => {
+      .action(async (globalId: string, _flags, command: Command) => {
         const { decideInDoubt } = await load.inDoubt();
         const isCommit = decision === "commit";
-        await decideInDoubt(invocationOf(command), flags, { globalId, isCommit });
+        await decideInDoubt(invocationOf(command), { globalId, isCommit });
       });
   }
   program
@@ -632,10 +618,10 @@ function addCompletionCommand(program: Command): void {
 }
 
 function addCopyCommand(program: Command): void {
-  offline(withHelpArgument(program.command("copy <file>")))
-    .description("back up a stopped server's data directory into a file")
-    .action(async (file: string, flags: OfflineFlags, command: Command) =>
-      (await load.copy()).copy(invocationOf(command), file, flags),
+  reading(withHelpArgument(program.command("copy <file>")), DEFAULT_DATA_DIR)
+    .description("back up a data directory into a file")
+    .action(async (file: string, _flags, command: Command) =>
+      (await load.backup()).copy(invocationOf(command), file),
     );
 }
 
@@ -663,16 +649,6 @@ function addKeysCommands(program: Command): void {
     .action(async (flags: OfflineFlags, command: Command) =>
       (await load.keys()).rewrapKeys(invocationOf(command), flags),
     );
-}
-
-/** Options of commands that ask a server, or open a stopped one's data. */
-function serverOrFolder(command: Command): Command {
-  return keyOptions(
-    command.option(
-      "--data-dir <folder>",
-      "use this data directory of a stopped server instead of a running server",
-    ),
-  );
 }
 
 /** Options of commands that work on a data directory. */

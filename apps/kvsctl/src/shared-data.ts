@@ -1,31 +1,23 @@
 /** Reaches a folder that an application has open as shared, through the process that owns it. */
 import { toHex } from "@kvs/codec/internal";
 import { type Environment, isKvsError } from "@kvs/env";
-import { withoutLinks } from "@kvs/node/internal";
 import { ExecutorDatabase, type HostedDatabase, checkDatabaseName } from "@kvs/protocol/internal";
 import { identifyFile } from "@kvs/query/internal";
 import { SharedFolder } from "@kvs/sharing";
-import { KEY_FLAGS, encryptionOf } from "./commands/encryption.ts";
+import type { StoreOptions } from "@kvs/txn";
 import type { DataFolder } from "./data-folder.ts";
 import { type Guard, guardedDatabase } from "./guarded-database.ts";
-import { CommandFailure, type FolderFlags, callersPath } from "./invocation.ts";
 
 /** A person repeats a click soon, long before so many other writes. */
 const ANSWERS_MAX = 1000;
 
-/** @returns `undefined` unless the folder is open as shared. @throws {CommandFailure} without the keys of encrypted data. */
+/** @returns `undefined` unless the folder is open as shared. */
 export async function joinShared(
   environment: Environment,
-  flags: FolderFlags,
+  store: Pick<StoreOptions, "path" | "encryption">,
 ): Promise<DataFolder | undefined> {
-  const path = withoutLinks(callersPath(flags.dataDir));
-  if ((await environment.disk.stat(path))?.type !== "directory") return undefined;
-  const request = { store: { path, ...encryptionOf(flags) }, identify: () => identifyFile(path) };
-  const shared = await SharedFolder.visit(environment, request).catch((error: unknown) => {
-    if (!isKvsError(error, "TXN_KEYS_REQUIRED")) throw error;
-    const message = `${flags.dataDir} is encrypted; specify its master keys with ${KEY_FLAGS}`;
-    throw new CommandFailure(message, { cause: error });
-  });
+  const identify = (): ReturnType<typeof identifyFile> => identifyFile(store.path);
+  const shared = await SharedFolder.visit(environment, { store, identify });
   if (shared === undefined) return undefined;
   const { clock, random } = environment;
   const keepAnswers = answerKeeper();
@@ -35,7 +27,7 @@ export async function joinShared(
     const database = new ExecutorDatabase(name, { clock, random, executor, close: async () => {} });
     return guardedDatabase(environment, database, keepAnswers);
   };
-  return { open, close: () => shared.close(), served: { databases: { open } } };
+  return { isShared: true, open, close: () => shared.close(), served: { databases: { open } } };
 }
 
 interface KeptAnswer {

@@ -35,6 +35,13 @@ const SYNONYMS: readonly (readonly string[])[] = [
   ["list", "ls", "status"],
 ];
 
+/** The commands, or groups of commands, that administer a running server and have no use for a folder. */
+const SERVER_COMMANDS: readonly string[] = [
+  ..."operation connection top slow-query cluster standby".split(" "),
+  ..."setup whoami user role api-key tenant".split(" "),
+  "backup take",
+];
+
 /** A command whose errors suggest what was meant. Its subcommands are of this class too. */
 export class SuggestingCommand extends Command {
   override createCommand(name?: string): Command {
@@ -42,11 +49,23 @@ export class SuggestingCommand extends Command {
   }
 
   override error(message: string, options?: ErrorOptions): never {
+    if (/^error: unknown option '--data-dir['=]/.test(message))
+      return super.error(`error: ${whyNoDataDir(this)}`, options);
     const meant = suggestionsFor(this, message, options?.code);
     if (meant.length === 0) return super.error(message, options);
     const list = [meant.slice(0, -1).join(", "), meant.at(-1)].filter(Boolean).join(" or ");
     return super.error(`${message.split("\n", 1)[0]}\n(Did you mean ${list}?)`, options);
   }
+}
+
+/** Explains why a command or a group of commands does not accept `--data-dir`. */
+function whyNoDataDir(command: Command): string {
+  if (command.commands.length > 0)
+    return "--data-dir must follow the command, as in: kvsctl collection list --data-dir ./data";
+  const path = pathOf(command);
+  if (!SERVER_COMMANDS.some((name) => `${path} `.startsWith(`${name} `)))
+    return `${path} uses no data directory; remove --data-dir`;
+  return `${path} requires a running server; start one with kvs-server --data-dir FOLDER, and pass --url instead of --data-dir`;
 }
 
 /** Returns nothing if commander's message is to stay as it is. */

@@ -481,7 +481,7 @@ test.each([
   ["backup restore target", 1, "backup target, use --from"],
   ["backup restore a.copy --at 10m", 2, "a backup file can only be restored in full"],
   ["backup restore --from target --into a", 2, "need --collection"],
-  ["backup restore --from target --collection a --data-dir b", 2, "cannot be used with"],
+  ["backup restore --from target --collection a --data-dir b", 1, "b does not exist"],
   ["backup restore --from target --at yesterday", 2, '"10m ago"'],
   ["backup restore --from target --at 2020-01-01T00:00Z", 1, "choose a time from"],
   ["backup restore --from target --collection orders --into again", 1, "kvsctl backup log shows"],

@@ -337,9 +337,6 @@ describe("--data-dir", () => {
 
     for (const [line, expected] of commands)
       expect((await lines(...line.split(" "), ...inShop)).join(), line).toContain(expected);
-    expect(await failure("aggregate", "people", '[{"$out":"copy"}]', ...inShop)).toMatch(
-      /^1 .*--data-dir is read-only/,
-    );
 
     expect(contentsOf(join(folder, "app"))).toEqual(before);
   });

@@ -70,7 +70,7 @@ test("the commits of a killed, encrypted server are exported, and its files stay
   const done = await exportWith("lost.jsonl", ...flags, "--extended-json", "canonical");
   const again = await exportWith("lost.jsonl", ...flags);
 
-  expect(running.stderr).toContain("./kvs-data is in use by a server; stop the server first");
+  expect(running.stderr).toMatch(/kvs-data is in use by a server.*; stop it first/);
   expect(withoutKey.stderr).toContain("the data is encrypted");
   expect(withoutFork.stderr).toContain("has no record of where the sites diverged");
   expect(done.stdout).toMatch(

@@ -14,6 +14,8 @@ import { WarmKvsctl } from "./warm-kvsctl.ts";
 // The machine may be busy.
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
+const IN_USE = /^kvsctl: \.\/kvs-data is in use by a server( \(process \d+\))?; stop it first\n$/;
+
 let kvsctl: WarmKvsctl;
 
 beforeAll(() => {
@@ -145,7 +147,7 @@ test("recover does what the next start would, once, and refuses data in use", as
   expect((await run("get", "key")).stdout).toBe("value\n");
   const inUse = await run("recover");
   expect(inUse.exitCode).toBe(1);
-  expect(inUse.stderr).toContain("./kvs-data is in use by a server; stop the server first");
+  expect(inUse.stderr).toMatch(IN_USE);
   expect((await run("recover", "--data-dir", "nothing")).exitCode).toBe(1);
 });
 
@@ -188,7 +190,7 @@ test("data that a server has open is left alone", async () => {
     expect(ending).toEqual({
       exitCode: 1,
       stdout: "",
-      stderr: "kvsctl: ./kvs-data is in use by a server; stop the server first\n",
+      stderr: expect.stringMatching(IN_USE) as string,
     });
   }
 });

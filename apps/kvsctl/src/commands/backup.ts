@@ -1,43 +1,58 @@
-import { once } from "node:events";
 import { isKvsError } from "@kvs/env";
 import { formatSize } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import type { Database } from "@kvs/protocol";
 import { wholeCopy, writeCopy } from "@kvs/txn/internal";
-import {
-  CUT_OFF_CODES,
-  CommandFailure,
-  type Invocation,
-  callersPath,
-  withDatabase,
-} from "../invocation.ts";
+import type { DataFolder } from "../data-folder.ts";
+import { CUT_OFF_CODES, CommandFailure, type Invocation, callersPath } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 
 /** Between two looks at how far it is. */
 const UPDATE_MS = 200;
 const CLEAR_LINE = "\r\u001B[K";
 
 /**
- * Copies a running server with all its databases into one file, from whatever machine. The file has its name once it is
+ * Copies a server or a folder with all its databases into one file, from whatever machine. The file has its name once it is
  * whole, checked and on the disk. `-` writes to standard output; a pipe that breaks leaves what `backup restore` refuses.
  *
  * The copy travels through a cursor of the ordinary protocol. An HTTP route would need its own login, deadlines and limits,
  * and a web page could trigger it. Each MiB costs a round trip, so 50 ms between the machines allow 20 MB a second.
  */
-export function backup(invocation: Invocation, file: string): Promise<void> {
+export async function backup(invocation: Invocation, file: string): Promise<void> {
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
-    const copy = countBytes(copyOf(database), process.stderr.isTTY && !output.isJson);
-    if (file === "-") {
-      for await (const chunk of copy) {
-        if (!process.stdout.write(chunk)) await once(process.stdout, "drain");
-      }
-      return;
-    }
-    const bytes = await writeCopy(createNodeEnvironment(), copy, callersPath(file));
-    if (output.isJson) return output.value({ bytes });
-    await output.say(`backed up all databases to ${file} (${formatSize(bytes)})`);
-    await output.say(`  restore it with: kvsctl backup restore ${file} --data-dir FOLDER`);
-  });
+  const bytes = await writeBackup(invocation, file);
+  if (bytes === undefined) return;
+  if (output.isJson) return output.value({ bytes });
+  await output.say(`backed up all databases to ${file} (${formatSize(bytes)})`);
+  await output.say(`  restore it with: kvsctl backup restore ${file} --data-dir FOLDER`);
+}
+
+/** As `backup`, for the command that always has a folder. */
+export async function copy(invocation: Invocation, file: string): Promise<void> {
+  const { options, output } = invocation;
+  const bytes = await writeBackup(invocation, file);
+  if (bytes === undefined) return;
+  if (output.isJson) return output.value({ bytes });
+  await output.say(`copied ${options.folder?.dataDir} to ${file} (${formatSize(bytes)})`);
+}
+
+/**
+ * The backup of a folder keeps its data format, so it can be the way back from an upgrade.
+ *
+ * @returns The size of the file, or `undefined` for standard output.
+ */
+function writeBackup(invocation: Invocation, file: string): Promise<number | undefined> {
+  const write = async (database: Database, folder?: DataFolder): Promise<number | undefined> => {
+    // Nobody else uses a store that this process has open, so its copy needs no speed limit.
+    const source = folder?.store?.hotCopy({ bytesPerSecond: Infinity }) ?? copyOf(database);
+    const chunks = countBytes(source, process.stderr.isTTY && !invocation.output.isJson);
+    if (file !== "-") return writeCopy(createNodeEnvironment(), chunks, callersPath(file));
+    // A store reuses the buffer of each chunk, so the next one must wait for the write.
+    for await (const chunk of chunks)
+      await new Promise((resolve) => void process.stdout.write(chunk, resolve));
+    return undefined;
+  };
+  return withSource(invocation, write, { isOfStore: true });
 }
 
 async function* copyOf(database: Database): AsyncGenerator<Uint8Array, void, undefined> {

@@ -7,11 +7,12 @@ import type {
   CollectionChanges,
   CollectionSizes,
   CreateCollectionOptions,
+  Database,
   TimeSeriesOptions,
 } from "@kvs/protocol";
 import { askPerson } from "../ask-person.ts";
 import { listWithSizes } from "../collection-sizes.ts";
-import { CommandFailure, type Invocation, requireName, withDatabase } from "../invocation.ts";
+import { CommandFailure, type Invocation, requireName } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 import { type Output, counted } from "../output.ts";
@@ -60,10 +61,11 @@ export function dropDatabase(
   { yes = false }: { readonly yes?: boolean },
 ): Promise<void> {
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database, folder) => {
     if (name !== database.name) {
-      const problem = `the URL selects the database ${database.name}, not ${name}`;
-      throw new CommandFailure(`${problem}; add --url kvs://HOST:PORT/${name}`);
+      const selection = folder ? `--database ${name}` : `--url kvs://HOST:PORT/${name}`;
+      const problem = `the selected database is ${database.name}, not ${name}`;
+      throw new CommandFailure(`${problem}; add ${selection}`);
     }
     if (!yes) {
       const collections = counted((await database.collections()).length, "collection");
@@ -114,7 +116,7 @@ export function createCollection(
 ): Promise<void> {
   requireName(name);
   const options = createOptionsOf(flags);
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const created = await database.createCollection(name, options);
     const text = created ? `created ${name}` : `${name} already exists with these options`;
     await report(invocation.output, { created }, text);
@@ -131,7 +133,7 @@ export function changeCollection(
     throw new CommandFailure(
       "nothing to change; pass --validator, --level, --action, --size, --max, --expire-after or --granularity",
     );
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const changed = await database.changeCollection(name, options);
     const text = changed ? `changed ${name}` : `${name} already has these options`;
     await report(invocation.output, { changed }, text);
@@ -144,7 +146,7 @@ export function renameCollection(
   to: string,
   { dropTarget = false }: { readonly dropTarget?: boolean },
 ): Promise<void> {
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     await database.renameCollection(name, to, { dropTarget });
     await report(invocation.output, { renamed: true }, `renamed ${name} to ${to}`);
   });
@@ -217,11 +219,12 @@ export function setChangeLog(invocation: Invocation, flags: RetentionFlags): Pro
     );
   if ((flags.mode ?? maxAgeMs ?? flags.maxBytes) === undefined)
     throw new CommandFailure("nothing to change; pass --mode, --max-age or --max-bytes");
-  return withDatabase(invocation, async (database) => {
+  const set = async (database: Database): Promise<void> => {
     const { mode, maxBytes } = flags;
     await database.setChangeRetention({ mode, maxAgeMs, maxBytes } as ChangeRetention);
     await printChangeLog(invocation.output, await database.changeRetention());
-  });
+  };
+  return withSource(invocation, set, { isOfStore: true });
 }
 
 function printChangeLog(output: Output, status: ChangeLogStatus): Promise<void> {

@@ -18,8 +18,8 @@ import {
   EXIT_INTERRUPTED,
   type Invocation,
   missingCollection,
-  withDatabase,
 } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 import { counted } from "../output.ts";
 
@@ -39,7 +39,7 @@ export function replace(
 ): Promise<void> {
   const { collection, id } = target;
   const replacement = parseObject(document, 'a document such as {"name":"Ada"}');
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const documents = documentsOf(database, collection);
     const isDone = await replaceById(
       documents,
@@ -80,7 +80,7 @@ export function deleteDocuments(
 ): Promise<void> {
   if (flags.filter !== undefined && ids.length === 0) {
     const filter = parseFilter(flags.filter);
-    return withDatabase(invocation, async (database) => {
+    return withSource(invocation, async (database) => {
       await deleteFound(invocation, database, { collection, filter }, flags);
     });
   }
@@ -89,7 +89,7 @@ export function deleteDocuments(
       'specify either document ids or a filter, such as --filter \'{"age":{"$lt":3}}\'',
     );
   }
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const documents = documentsOf(database, collection);
     const named = await Promise.all(ids.map((word) => resolveId(documents, word)));
     for (const id of named) {
@@ -121,7 +121,7 @@ export function empty(
   collection: string,
   flags: DeleteFlags,
 ): Promise<void> {
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     await deleteFound(invocation, database, { collection, filter: undefined }, flags);
   });
 }
@@ -132,7 +132,7 @@ export function drop(
   collection: string,
   flags: DeleteFlags,
 ): Promise<void> {
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const found = { collection, filter: undefined };
     if (!(await isConfirmed(database, found, flags))) return;
     const count = await database.collection(collection).count();

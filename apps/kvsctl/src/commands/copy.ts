@@ -1,27 +1,11 @@
 import { createReadStream, existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
-import { CopyOnWriteDisk, formatSize } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { restoreCopy, storePaths, writeCopy } from "@kvs/txn/internal";
+import { restoreCopy, storePaths } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "../invocation.ts";
-import type { OfflineFlags } from "./encryption.ts";
-import { withStoppedNode } from "./stopped-data.ts";
 
 const READ_BYTES: number = 1 << 20;
-
-/** Writes a copy of a stopped server's data into one file. */
-export function copy(invocation: Invocation, file: string, flags: OfflineFlags): Promise<void> {
-  const real = createNodeEnvironment();
-  // The folder stays as it is, and the copy keeps its data format: it may be the way back from an upgrade.
-  const reading = { ...real, disk: new CopyOnWriteDisk(real.disk) };
-  return withStoppedNode(reading, flags, async ({ store }) => {
-    const chunks = store.hotCopy({ bytesPerSecond: Infinity });
-    const bytes = await writeCopy(real, chunks, callersPath(file));
-    if (invocation.output.isJson) await invocation.output.value({ bytes });
-    else await invocation.output.say(`copied ${flags.dataDir} to ${file} (${formatSize(bytes)})`);
-  });
-}
 
 /** Makes a data directory from a copy; `-` reads it from standard input. */
 export async function restore(

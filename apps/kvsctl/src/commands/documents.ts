@@ -9,14 +9,8 @@ import {
 import { closestName } from "@kvs/env/internal";
 import type { FindQuery, LiveResult } from "@kvs/protocol";
 import { documentsOf, idAsText } from "../document-ids.ts";
-import {
-  CommandFailure,
-  type Invocation,
-  noteIfMissing,
-  requireName,
-  withDatabase,
-} from "../invocation.ts";
-import { folderOf, withSource } from "../with-source.ts";
+import { CommandFailure, type Invocation, noteIfMissing, requireName } from "../invocation.ts";
+import { requireWriters, withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 import type { JsonFlags, Output } from "../output.ts";
 
@@ -48,9 +42,8 @@ export function find(
   const isShort = isTable(output, flags) && wanted === undefined;
   const limit = isShort ? TERMINAL_DOCUMENTS + 1 : wanted;
   const asked: FindQuery = { ...given, ...(limit === undefined ? {} : { limit }) };
-  if (flags.live === true && folderOf(invocation) !== undefined)
-    throw new CommandFailure("--live requires a server; use --url instead of --data-dir");
-  return withSource(invocation, async (database) => {
+  return withSource(invocation, async (database, folder) => {
+    if (flags.live === true) requireWriters("--live", folder);
     const exact = flags.extendedJson !== undefined;
     const found = database.collection(collection).find(asked, { exact });
     const more = isShort ? "--limit N shows more" : undefined;
@@ -99,11 +92,10 @@ function tail(
   flags: FindFlags,
 ): Promise<void> {
   if (flags.live === true) throw new CommandFailure("--tail and --live cannot be used together");
-  if (folderOf(invocation) !== undefined)
-    throw new CommandFailure("--tail requires a server; use --url instead of --data-dir");
   const { output } = invocation;
   const wanted = flags.limit ?? limit;
-  return withSource(invocation, async (database) => {
+  return withSource(invocation, async (database, folder) => {
+    requireWriters("--tail", folder);
     const exact = flags.extendedJson !== undefined;
     let count = 0;
     for await (const document of database.collection(collection).find(query, { exact }).tail()) {
@@ -174,7 +166,7 @@ export function insert(
 ): Promise<void> {
   requireName(collection);
   const parsed = parseObject(document, 'a document such as {"name":"Ada"}');
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const id = await documentsOf(database, collection).insert(parsed);
     if (invocation.output.isJson) await invocation.output.value({ _id: id });
     else await invocation.output.say(`inserted ${idAsText(id)}`);

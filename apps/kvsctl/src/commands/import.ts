@@ -17,13 +17,8 @@ import { documentsOf, importTargetOf } from "../document-ids.ts";
 import { explain } from "../explain.ts";
 import { ImportProgress } from "../import/import-progress.ts";
 import { type OpenSource, openSource } from "../import/open-source.ts";
-import {
-  CommandFailure,
-  type Invocation,
-  Losses,
-  callersPath,
-  withDatabase,
-} from "../invocation.ts";
+import { CommandFailure, type Invocation, Losses, callersPath } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import { type JsonFlags, type Output, counted } from "../output.ts";
 
 /** Bad records named one by one; the rest is only counted. */
@@ -78,7 +73,7 @@ export async function importFile(
   const source = openSource(file, wishesOf(flags), sizeOf(file, collection));
   const isNamed = source.isNamed || flags.name !== undefined;
   try {
-    await withDatabase(invocation, async (database) => {
+    await withSource(invocation, async (database) => {
       const { totalBytes, bytesRead } = source;
       const isWanted = !invocation.output.isJson;
       const losses = new Losses();

@@ -1,11 +1,6 @@
 import type { Database } from "@kvs/protocol";
-import { type Invocation, withDatabase } from "../invocation.ts";
+import type { Invocation } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
-import type { OfflineFlags } from "./encryption.ts";
-import { withStoppedDatabase } from "./stopped-data.ts";
-
-/** Flags of commands on prepared transactions: with a directory, of a stopped server. */
-export type PreparedFlags = Partial<OfflineFlags>;
 
 /** What these commands take of a database. */
 type Prepared = Pick<Database, "inDoubt" | "commitPrepared" | "rollbackPrepared">;
@@ -34,12 +29,11 @@ export function listInDoubt(invocation: Invocation): Promise<void> {
 /** Decides one, in place of its coordinator. A decision that was made before stays. */
 export function decideInDoubt(
   invocation: Invocation,
-  flags: PreparedFlags,
   decision: { readonly globalId: string; readonly isCommit: boolean },
 ): Promise<void> {
   const { globalId, isCommit } = decision;
   const { output } = invocation;
-  return withPrepared(invocation, flags, async (prepared) => {
+  const decide = async (prepared: Prepared): Promise<void> => {
     if (isCommit) {
       const { version } = await prepared.commitPrepared(globalId);
       if (output.isJson) await output.value({ globalId, outcome: "committed", version });
@@ -49,15 +43,6 @@ export function decideInDoubt(
     await prepared.rollbackPrepared(globalId);
     if (output.isJson) await output.value({ globalId, outcome: "rolled-back" });
     else await output.say(`rolled back transaction ${globalId}`);
-  });
-}
-
-/** Without a directory the running server is asked. */
-async function withPrepared(
-  invocation: Invocation,
-  { dataDir, ...keys }: PreparedFlags,
-  body: (prepared: Prepared) => Promise<void>,
-): Promise<void> {
-  if (dataDir === undefined) return withDatabase(invocation, body);
-  return withStoppedDatabase({ dataDir, ...keys }, body);
+  };
+  return withSource(invocation, decide, { isOfStore: true });
 }

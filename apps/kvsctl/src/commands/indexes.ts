@@ -2,13 +2,7 @@ import { entriesOf, toJson, toPlain } from "@kvs/codec/internal";
 import { formatSize, isKvsError } from "@kvs/env/internal";
 import type { Database, IndexDescription, IndexFields, IndexOptions } from "@kvs/protocol";
 import { listWithSizes } from "../collection-sizes.ts";
-import {
-  CommandFailure,
-  type Invocation,
-  noteIfMissing,
-  requireName,
-  withDatabase,
-} from "../invocation.ts";
+import { CommandFailure, type Invocation, noteIfMissing, requireName } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 
@@ -57,7 +51,7 @@ export function createIndex(
     }),
   };
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const made = await database.collection(collection).createIndex(key, options);
     await (output.isJson ? output.value({ name: made }) : output.say(`index ${made} is ready`));
   });
@@ -148,7 +142,7 @@ export function changeIndex(
     ...(expireAfter !== undefined && { expireAfterSeconds: expireAfter }),
   };
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const changed = await database.changeCollection(collection, { index });
     if (output.isJson) await output.value({ name, changed });
     else await output.say(`index ${name} ${changed ? "was changed" : "already has these options"}`);
@@ -157,7 +151,7 @@ export function changeIndex(
 
 export function dropIndex(invocation: Invocation, collection: string, name: string): Promise<void> {
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     if (!(await database.collection(collection).dropIndex(name))) {
       throw new CommandFailure(
         `${collection} has no index ${name}; list its indexes with: kvsctl index list ${collection}`,

@@ -1,7 +1,7 @@
 import { type Key, fromJsonOrText, toJson, toPlain } from "@kvs/codec/internal";
 import { durationMsOf } from "@kvs/env/internal";
 import type { KeyRangeOptions } from "@kvs/protocol";
-import { CommandFailure, type Invocation, noteLosses, withDatabase } from "../invocation.ts";
+import { CommandFailure, type Invocation, noteLosses } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import type { JsonFlags } from "../output.ts";
 
@@ -49,7 +49,7 @@ export function put(
   noteLosses(notes);
   if (typeof parseKey(key) === "string") warnOfText("key", key, /^\s*\[/);
   if (parsed === value) warnOfText("value", value, /^\s*[{["]/);
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const { version } = await database.kv.put(parseKey(key), parsed, {
       ...(ttlMs !== undefined && { ttlMs }),
       ...(ifVersion !== undefined && { ifVersion }),
@@ -76,7 +76,7 @@ export function remove(
   key: string,
   { ifVersion }: WriteFlags,
 ): Promise<void> {
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const wasThere = await database.kv.delete(
       parseKey(key),
       ifVersion === undefined ? {} : { ifVersion },

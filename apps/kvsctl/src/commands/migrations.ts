@@ -1,5 +1,5 @@
 import { migrationStatus, undeclare } from "@kvs/protocol";
-import { type Invocation, withDatabase } from "../invocation.ts";
+import type { Invocation } from "../invocation.ts";
 import { counted } from "../output.ts";
 import { withSource } from "../with-source.ts";
 
@@ -27,7 +27,7 @@ export function showMigrations(invocation: Invocation): Promise<void> {
 
 export function undeclareCollections(invocation: Invocation): Promise<void> {
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const undeclared = await undeclare(database);
     if (output.isJson) return output.value({ undeclared });
     return output.say(

@@ -1,6 +1,6 @@
 /** `count`, `distinct`, `aggregate` and `explain`. Ctrl-C ends the process, and the server then stops the query. */
 import { type AnyDocument, entriesOf } from "@kvs/codec/internal";
-import type { FindQuery } from "@kvs/protocol";
+import type { Database, FindQuery } from "@kvs/protocol";
 import { CommandFailure, type Invocation, noteIfMissing, requireName } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { jsonOrFile, parseList, parseObject, parseObjectOrList } from "../json-arguments.ts";
@@ -65,9 +65,10 @@ export async function aggregate(
   const pipeline = parseList(await jsonOrFile(given ?? "-"), PIPELINE);
   const options = { ...queryOptionsOf(flags), exact: flags.extendedJson !== undefined };
   const [lastStage] = entriesOf(pipeline.at(-1) ?? {})[0] ?? [];
-  return withSource(invocation, async (database) => {
+  const isWritable = lastStage === "$out" || lastStage === "$merge";
+  const run = async (database: Database): Promise<void> => {
     const results = database.collection(collection).aggregate<object>(pipeline, options);
-    if (lastStage === "$out" || lastStage === "$merge") {
+    if (isWritable) {
       await results.toArray();
       await noteIfMissing(database, collection);
       return invocation.output.say(`${lastStage} has written the results`);
@@ -75,7 +76,8 @@ export async function aggregate(
     const more = "--json shows all";
     if (!(await printDocuments(invocation.output, results, { ...flags, more })))
       await noteIfMissing(database, collection);
-  });
+  };
+  return withSource(invocation, run, { isWritable });
 }
 
 /** @param given A list is a pipeline. An object with nothing but the members of `find` is its query, and any other a filter. */

@@ -28,7 +28,6 @@ export interface PurgeFlags extends JobSelection<"failed" | "delayed" | "ready" 
 }
 
 const STATES = ["ready", "delayed", "running", "failed"] as const;
-const WRITABLE = { isWritable: true };
 
 /** A queue whose jobs the caller may not read has no figures. */
 export function listQueues(invocation: Invocation): Promise<void> {
@@ -72,7 +71,7 @@ export function retryJobs(invocation: Invocation, name: string, flags: RetryFlag
       throw noSuchJob(name, flags.state ?? "failed or delayed", flags.key);
     await report(invocation.output, "retried", retried);
   };
-  return withSource(invocation, retry, WRITABLE);
+  return withSource(invocation, retry);
 }
 
 /** As `kvsctl delete`, it asks first unless a key names the one job. */
@@ -92,7 +91,7 @@ export function purgeJobs(invocation: Invocation, name: string, flags: PurgeFlag
       throw noSuchJob(name, state === "all" ? "failed or waiting" : state, key);
     return report(invocation.output, "purged", purged);
   };
-  return withSource(invocation, purge, WRITABLE);
+  return withSource(invocation, purge);
 }
 
 function namedQueue(database: Database, name: string): Promise<Queue> {

@@ -1,5 +1,5 @@
 /**
- * Brings one collection from a backup into a running server.
+ * Brings one collection from a backup into a running server or a folder.
  *
  * 1. The whole store is restored into a scratch folder, because the log's batches are not sorted by collection.
  * 2. The documents go into a staging collection, in the order of their ids or of their insertion, and each batch in one commit. The number of
@@ -33,7 +33,8 @@ import {
   insertEncoded,
   readCatalog,
 } from "../collection-copy.ts";
-import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
+import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import type { Moment } from "../time-argument.ts";
 import { type Progress, withTarget } from "./backups.ts";
 import {
@@ -84,7 +85,7 @@ export function restoreCollection(
   for (const each of [name, into]) checkCollectionName(each);
   if (flags.database !== undefined) checkDatabaseName(flags.database);
   return withTarget(output, flags, (source, progress) =>
-    withDatabase(invocation, async (live) => {
+    withSource(invocation, async (live) => {
       await requireFreeName(live, into);
       const database = flags.database ?? live.name;
       const id = shortHash([source.target.url, database, name, live.name, into]);

@@ -48,7 +48,7 @@ export async function setRules(
       );
     for (const warning of advice.warnings) await output.line(`warning: ${warning}`);
   };
-  return withSource(invocation, set, { isWritable: true });
+  return withSource(invocation, set);
 }
 
 export function dropRules(invocation: Invocation, collection: string): Promise<void> {
@@ -60,7 +60,7 @@ export function dropRules(invocation: Invocation, collection: string): Promise<v
       ? output.value({ dropped: true })
       : output.say(`deleted the rules of ${collection}; ruled callers can no longer access it`));
   };
-  return withSource(invocation, drop, { isWritable: true });
+  return withSource(invocation, drop);
 }
 
 /** A refusal is an answer, so only an absent document gives the exit code 1. */

@@ -1,6 +1,6 @@
 import { memberOf, toJson } from "@kvs/codec/internal";
 import type { JsonSchema, SchemaReport, ValidationOptions } from "@kvs/protocol";
-import { CommandFailure, type Invocation, requireName, withDatabase } from "../invocation.ts";
+import { CommandFailure, type Invocation, requireName } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { jsonOrFile, parseObject } from "../json-arguments.ts";
 
@@ -19,7 +19,7 @@ export async function setSchema(
   requireName(collection);
   const schema = await readSchema(given);
   const options = { validationLevel: flags.level, validationAction: flags.action };
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const report = await database.collection(collection).setSchema(schema, options);
     await invocation.output.say(`set the schema of ${collection}`);
     await printReport(invocation, report);
@@ -51,7 +51,7 @@ export async function checkSchema(
 
 export function dropSchema(invocation: Invocation, collection: string): Promise<void> {
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     if (!(await database.collection(collection).dropSchema())) throw noSchema(collection);
     await (output.isJson
       ? output.value({ dropped: true })

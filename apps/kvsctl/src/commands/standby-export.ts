@@ -16,7 +16,7 @@ import { type JsonFlags, counted } from "../output.ts";
 import { dateOf, momentOf } from "../version-time.ts";
 import { type OfflineFlags, encryptionOf, keysOf } from "./encryption.ts";
 import { intoFile, jsonLayout, writeDocuments } from "./export.ts";
-import { requireData } from "./stopped-data.ts";
+import { describeUse, requireData } from "./stopped-data.ts";
 
 export interface DivergedFlags extends OfflineFlags, JsonFlags {
   readonly after?: number;
@@ -69,14 +69,15 @@ async function openStopped(
   flags: DivergedFlags,
 ): Promise<StoppedCommits> {
   const path = callersPath(flags.dataDir);
-  const { store } = await findStoppedNode(environment, path);
+  const node = await findStoppedNode(environment, path);
+  const { store } = node;
   await requireData(environment, store.path, flags);
   await keysOf(environment, store.path, flags); // names the flags if the keys are missing
   try {
     return await StoppedCommits.open(environment, { path, ...encryptionOf(flags) });
   } catch (error) {
     if (!isKvsError(error, "DISK_LOCKED")) throw error;
-    throw new CommandFailure(`${flags.dataDir} is in use by a server; stop the server first`, {
+    throw new CommandFailure(`${describeUse(flags.dataDir, node, error)}; stop it first`, {
       cause: error,
     });
   }

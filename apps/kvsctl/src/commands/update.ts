@@ -1,16 +1,19 @@
 import type { ConnectedDatabase } from "@kvs/client";
 import { type AnyDocument, entriesOf } from "@kvs/codec/internal";
-import { isKvsError } from "@kvs/env";
-import type { UpdateResult } from "@kvs/protocol";
+import { KvsError, isKvsError } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import type { Database, UpdateResult } from "@kvs/protocol";
+import type { DataFolder } from "../data-folder.ts";
 import { documentsOf, filterOf, idAsText, resolveId } from "../document-ids.ts";
+import { type Guard, guardedDatabase } from "../guarded-database.ts";
 import {
   CommandFailure,
   EXIT_INTERRUPTED,
   type Invocation,
   noteIfMissing,
   requireName,
-  withDatabase,
 } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import { parseList, parseObjectOrList } from "../json-arguments.ts";
 import { counted } from "../output.ts";
 import { killOwnOperations, uniqueClientName } from "../own-operations.ts";
@@ -29,7 +32,7 @@ type Change = AnyDocument | AnyDocument[];
 
 /**
  * Applies operators or a pipeline to the document with an id, or to what `--filter` finds. Exit code 1 if there is no such
- * document, except with `--many`. Ctrl-C stops the update on the server.
+ * document, except with `--many`. Ctrl-C stops the update.
  */
 export function update(
   invocation: Invocation,
@@ -47,7 +50,7 @@ export function update(
       arrayFilters: parseList(flags.arrayFilters, 'filters such as [{"item.count":{"$gt":5}}]'),
     }),
   };
-  return withKillableConnection(invocation, async (database) => {
+  return withKillableDatabase(invocation, async (database) => {
     const documents = documentsOf(database, collection);
     if (filter !== undefined) {
       const result = await (flags.many === true
@@ -66,25 +69,34 @@ export function update(
   });
 }
 
-/** After Ctrl-C it waits for the server's answer, which says whether the update took effect. A second Ctrl-C does not wait. */
-function withKillableConnection(
+/**
+ * After Ctrl-C, waits for the response, which says whether the update took effect. A second Ctrl-C
+ * does not wait. The owner of a shared folder cannot be asked to stop the update.
+ */
+function withKillableDatabase(
   invocation: Invocation,
-  body: (database: ConnectedDatabase) => Promise<void>,
+  body: (database: Database) => Promise<void>,
 ): Promise<void> {
   const name = uniqueClientName("update");
-  const run = async (database: ConnectedDatabase): Promise<void> => {
+  const run = async (database: Database, folder?: DataFolder): Promise<void> => {
+    const killer = new AbortController();
+    const kill = killer.signal;
     let killing: Promise<unknown> | undefined;
     const stop = (): void => {
+      const doing = folder?.isShared === true ? "waiting for" : "stopping";
       process.stderr.write(
-        "kvsctl: stopping the update; press Ctrl-C again to exit without waiting\n",
+        `kvsctl: ${doing} the update; press Ctrl-C again to exit without waiting\n`,
       );
-      killing = killOwnOperations(database, name);
+      killer.abort(new KvsError("OPERATION_KILLED", "stopped by Ctrl-C", { outcome: "none" }));
+      if (folder === undefined) killing = killOwnOperations(database as ConnectedDatabase, name);
     };
+    const killable: Guard = (request, context, inner) =>
+      inner.execute(request, { ...context, kill });
     process.once("SIGINT", stop);
     try {
-      await body(database);
+      await body(folder ? guardedDatabase(createNodeEnvironment(), database, killable) : database);
     } catch (error) {
-      if (killing === undefined || !isKvsError(error, "OPERATION_KILLED")) throw error;
+      if (!kill.aborted || !isKvsError(error, "OPERATION_KILLED")) throw error;
       const written = Number(error.details["written"] ?? 0);
       const effect = written === 0 ? "nothing was" : `${counted(written, "document")} had been`;
       process.stderr.write(`kvsctl: stopped; ${effect} changed\n`);
@@ -94,7 +106,7 @@ function withKillableConnection(
       await killing;
     }
   };
-  return withDatabase(invocation, run, { name });
+  return withSource(invocation, run, { connection: { name } });
 }
 
 function parseChange(text: string): Change {

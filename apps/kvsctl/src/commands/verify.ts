@@ -2,6 +2,7 @@
 import { isoOf } from "@kvs/codec/internal";
 import { formatSize } from "@kvs/env/internal";
 import {
+  type Database,
   type IndexFinding,
   type VerifiedCopy,
   type VerifyOptions,
@@ -9,18 +10,14 @@ import {
   type VerifyReport,
   findingsOfCopy,
 } from "@kvs/protocol/internal";
-import {
-  CommandFailure,
-  EXIT_INTERRUPTED,
-  type FolderFlags,
-  type Invocation,
-  withDatabase,
-} from "../invocation.ts";
+import type { DataFolder } from "../data-folder.ts";
+import { CommandFailure, EXIT_INTERRUPTED, type Invocation, withDatabase } from "../invocation.ts";
 import { type Output, harmless } from "../output.ts";
 import { duration } from "../units.ts";
+import { withSource } from "../with-source.ts";
 import { Progress } from "./backups.ts";
 
-export interface ClusterVerifyFlags extends Partial<FolderFlags> {
+export interface ClusterVerifyFlags {
   readonly last?: boolean;
 }
 
@@ -36,26 +33,17 @@ const PHASES: Readonly<Record<VerifyProgress["phase"], string>> = {
 /** Starts or joins a verification, and prints its report. */
 export async function verify(invocation: Invocation, flags: ClusterVerifyFlags): Promise<void> {
   const { output } = invocation;
-  const { dataDir, last } = flags;
-  if (last === true) return printLast(invocation);
-  if (dataDir === undefined) {
-    return withDatabase(invocation, (database) =>
-      awaitServer(output, "verification", (options) => database.verify(options)),
-    );
-  }
-  const { openFolder } = await import("../data-folder.ts"); // it loads the whole server
-  const folder = await openFolder({ ...flags, dataDir }, { mayBeStale: true, isStoreOnly: true });
-  const progress = new Progress(!output.isJson);
-  try {
-    const report = await (
-      await folder.open("default")
-    )
-      .verify({ onProgress: (run) => progress.show(progressText(run)) })
+  if (flags.last === true) return printLast(invocation);
+  const run = async (database: Database, folder?: DataFolder): Promise<void> => {
+    if (folder === undefined)
+      return awaitServer(output, "verification", (options) => database.verify(options));
+    const progress = new Progress(!output.isJson);
+    const report = await database
+      .verify({ onProgress: (state) => progress.show(progressText(state)) })
       .finally(() => progress.clear());
-    await conclude(output, report);
-  } finally {
-    await folder.close();
-  }
+    return conclude(output, report);
+  };
+  return withSource(invocation, run, { isOfStore: true, mayBeStale: true, isStoreOnly: true });
 }
 
 /** Replaces a node's data, and prints the report of the verification that follows. */

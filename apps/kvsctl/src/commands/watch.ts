@@ -50,13 +50,13 @@ export async function watch(
     target.filter === undefined
       ? undefined
       : parseObject(target.filter, 'a filter such as {"state":"paid"}');
-  const follows = flags.follow && invocation.options.folder?.dataDir === undefined;
-  if (!follows) requireStart(flags);
   const from = flags.from ?? (await savedToken(flags.tokenFile));
   const snapshot = flags.snapshot === true && from === undefined;
   if (snapshot && collection === undefined)
     throw new CommandFailure("--snapshot needs a collection");
-  await withSource(invocation, async (database) => {
+  await withSource(invocation, async (database, folder) => {
+    const follows = flags.follow && (folder === undefined || folder.isShared);
+    if (!follows) requireStart(flags);
     const open = (options: object): ChangeFeed<DatabaseChange> =>
       collection === undefined
         ? database.watch(options)
@@ -72,7 +72,8 @@ export async function watch(
 
 function requireStart({ from, tokenFile, snapshot }: WatchFlags): void {
   if ((from ?? tokenFile ?? snapshot) !== undefined) return;
-  const problem = "with --no-follow or --data-dir, watch prints only past commits";
+  const problem =
+    "with --no-follow, or in a folder that no running application shares, watch prints only past commits";
   throw new CommandFailure(`${problem}; specify where to start with --from TOKEN`);
 }
 

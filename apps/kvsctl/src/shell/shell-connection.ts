@@ -20,7 +20,7 @@ import {
 import type { DataFolder } from "../data-folder.ts";
 import { type Guard, guardedDatabase } from "../guarded-database.ts";
 import { type Invocation, connectTo } from "../invocation.ts";
-import { folderOf } from "../with-source.ts";
+import { openSourceFolder } from "../with-source.ts";
 import { killOwnOperations, uniqueClientName } from "../own-operations.ts";
 import { shellDatabase } from "./shell-database.ts";
 
@@ -46,12 +46,10 @@ export class ShellConnection {
   }
 
   static async open(invocation: Invocation, isWritable: boolean): Promise<ShellConnection> {
-    const flags = folderOf(invocation);
-    const access = { mayBeStale: invocation.options.consistency === "local", isWritable };
-    const folder = flags && (await (await import("../data-folder.ts")).openFolder(flags, access));
+    const folder = await openSourceFolder(invocation, { isWritable });
     const connection = new ShellConnection(invocation, folder);
     try {
-      await connection.use(flags && (flags.database ?? "default"));
+      await connection.use(folder && (invocation.options.folder?.database ?? "default"));
     } catch (error) {
       await connection.close();
       throw error;
