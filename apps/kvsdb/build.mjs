@@ -60,6 +60,7 @@ const PROGRAMS = {
 };
 /** Most programs never use these. `chunk-loader.cjs` runs each when one of its exports is first used. */
 const LAZY_LIBRARIES = {
+  croner: /node_modules[/\\]croner[/\\]/,
   re2js: /node_modules[/\\]re2js[/\\]/,
   stemmers: /node_modules[/\\]@orama[/\\]stemmers[/\\]/,
   zod: /node_modules[/\\]zod[/\\]/,

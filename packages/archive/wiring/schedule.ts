@@ -1,6 +1,6 @@
 import { KvsError, durationMsOf, quote } from "@kvs/env/internal";
-import { Cron } from "croner";
 import { type Schedule } from "../src/backup-jobs.ts";
+import { parseCron } from "../src/cron.ts";
 
 /**
  * Reads an interval such as `6h`, or a cron expression in UTC such as `30 2 * * *` or `@daily`.
@@ -35,15 +35,8 @@ function durationOf(text: string): number | undefined {
 }
 
 function cronOf(text: string): Schedule | undefined {
-  if (text.includes(":")) return undefined; // the library would read a date, and run once
-  try {
-    const cron = new Cron(text, { utcOffset: 0 }); // without a function it sets no timer
-    const nextMs = (lastMs: number): number =>
-      cron.nextRun(new Date(lastMs))?.getTime() ?? Infinity;
-    return nextMs(Date.now()) === Infinity ? undefined : nextMs;
-  } catch {
-    return undefined;
-  }
+  const nextMs = parseCron(text);
+  return nextMs?.(Date.now()) === Infinity ? undefined : nextMs;
 }
 
 function badOption(option: string, text: string, expected: string): KvsError {

@@ -37,6 +37,21 @@ test("jobs are added, listed with their exact data, retried and purged", async (
     expect(outcomeOf(await world.ask(line.replace("@", `${MAIL}s`)))).toBe("404 HTTP_NOT_FOUND");
 });
 
+test("a job is added and listed with its start time and its limits", async () => {
+  await using world = await startWorld();
+  const read = reader(world);
+  const job = {
+    data: 1,
+    runAt: { $date: "2999-01-01T00:00:00.000Z" },
+    attempts: 2,
+    timeoutMs: 500,
+  };
+
+  await read(`POST ${MAIL}/jobs`, job);
+
+  expect(await read(`GET ${MAIL}/jobs?state=delayed`)).toMatchObject({ items: [job] });
+});
+
 test("a job is added once under an idempotency key, and only if its transaction commits", async () => {
   await using world = await startWorld();
   const read = reader(world);

@@ -361,6 +361,7 @@ export {
 } from "./requests/standby-requests.ts";
 export type {
   JobDescription,
+  JobLimits,
   JobListOptions,
   JobOptions,
   JobSelection,
@@ -368,6 +369,8 @@ export type {
   Queue,
   QueueStats,
   QueueWriter,
+  ScheduleDescription,
+  ScheduleOptions,
 } from "./api/queues/queue.ts";
 export type { Job, JobHandler } from "./api/queues/queue-job.ts";
 export type { QueueWorker, WorkOptions, WorkerCloseOptions } from "./api/queues/queue-worker.ts";

@@ -153,10 +153,13 @@ export {
 } from "./requests/query-document.ts";
 export { TAIL_WAIT_MS } from "./requests/query-requests.ts";
 export {
+  type AddedJob,
   JOBS_MAX,
   QUEUE_PREFIX,
+  SCHEDULE_BYTES_MAX,
   type WorkerDocument,
   claimsOf,
+  isJobKey,
 } from "./requests/queue-requests.ts";
 export { type RequestKind } from "./requests/request-kind.ts";
 export { requestRanges } from "./requests/request-ranges.ts";

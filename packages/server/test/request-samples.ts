@@ -95,6 +95,13 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     ],
   },
   addJobs: { "": [{ collection, jobs: [{ key: "k", delayMs: 0, data: encoded }] }, true] },
+  scheduleJobs: {
+    "": [{ collection, jobs: [{ key: "k", delayMs: 0, data: encoded, attempts: 1 }] }, true],
+    "with a schedule": [
+      { collection, jobs: [{ key: "k", delayMs: 0, data: encoded, cron: "@daily" }] },
+      true,
+    ],
+  },
   claimJobs: {
     "": [
       { collection, worker: 1, ttlMs: 100, results: [], count: 1 },

@@ -61,6 +61,7 @@ describe.skipIf(missingCommit !== undefined)(missingCommit ?? "beside programs o
   testClusters();
   testReadReplicas();
   testSharedApplication();
+  testSchedules();
   test("a released client commits through a full connection, and its burst keeps its order", () =>
     commitBehindBurst(folder, connectReleased));
 });
@@ -151,6 +152,46 @@ function testSharedApplication(): void {
       }
     },
   );
+}
+
+function testSchedules(): void {
+  const everySecond = { cron: "* * * * * *", data: "tick" };
+
+  test("a released worker runs the jobs of a schedule, and obeys a job's own attempts", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1"]);
+    await using current = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    await using earlier = await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS });
+    const queue = current.queue("mail");
+    await queue.schedule("tick", everySecond);
+    await queue.add("broken", { key: "broken", attempts: 3 });
+    const options = { ttlMs: PATIENCE_MS, attempts: 1, backoffMs: 0 };
+    const patience = { timeout: PATIENCE_MS };
+
+    const worker = earlier.queue("mail").work(options, ({ key, data, finish }) => {
+      if (data === "broken") throw new Error("no mailbox");
+      return finish((tx) => tx.collection("runs").insert({ _id: key }));
+    });
+    await expect.poll(() => current.collection("runs").count(), patience).toBeGreaterThan(1);
+    await expect.poll(() => queue.jobs("failed"), patience).toMatchObject([{ attempt: 3 }]);
+    await worker.close();
+    await earlier.queue("mail").purge({ state: "all" });
+
+    expect(await queue.schedules()).toMatchObject([{ ...everySecond, runAt: expect.any(Date) }]);
+  });
+
+  test("a released server refuses schedules and the new options of a job", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1"], releasedServer);
+    await using current = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    const queue = current.queue("mail");
+    const refusal = { code: "PROTOCOL_UNKNOWN_CODE" };
+
+    await expect(queue.schedule("tick", everySecond)).rejects.toMatchObject(refusal);
+    for (const options of [{ runAt: new Date(0) }, { attempts: 1 }, { timeoutMs: 1 }])
+      await expect(queue.add(1, options)).rejects.toMatchObject(refusal);
+
+    await queue.add(1, { key: "a" });
+    expect([(await queue.get("a"))?.state, await queue.cancel("a")]).toEqual(["ready", true]);
+  });
 }
 
 function testHandshakes(): void {

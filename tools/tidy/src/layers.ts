@@ -78,7 +78,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   }),
   archive: pure(["env", "codec", "txn"], {
-    areas: [{ ...wiring("env", "codec", "txn"), externals: ["node:*", "croner"] }],
+    externals: ["croner"], // it reads the clock only where it is given no time
+    areas: [wiring("env", "codec", "txn")],
   }),
   geo: pure(["env", "codec"], { testImports: [] }),
   series: pure(["env", "codec"], { testImports: [] }),

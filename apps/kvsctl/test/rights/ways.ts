@@ -407,7 +407,7 @@ export const WAYS: Readonly<Record<string, Way>> = {
 
 /** The requests whose answers have no stored key or document. The client's every-request.slow.test.ts checks their rights. */
 export const WITHOUT_DATA: readonly string[] = [
-  "put delete batch remove addJobs awaitJobs explain startChanges changeRetention setChangeRetention",
+  "put delete batch remove addJobs scheduleJobs awaitJobs explain startChanges changeRetention setChangeRetention",
   "createIndex replaceIndex awaitIndex dropIndex indexes indexUsage setSchema schema validate setRules adviseRules",
   "declare createCollection collections renameCollection changeCollection drop dropDatabase databases",
   "savepoint rollbackTo prepare commit rollback inDoubt decidePrepared",

@@ -69,6 +69,7 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   ],
   live: [{ collection, query, since: undefined, waitMs: 0 }, "collection", "read find"],
   addJobs: [{ collection, jobs: [] }, "collection", "write insert"],
+  scheduleJobs: [{ collection, jobs: [] }, "collection", "write insert"],
   claimJobs: [
     { collection, worker: 1, ttlMs: 100, results: [], count: 1 },
     "collection",

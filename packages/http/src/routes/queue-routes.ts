@@ -42,11 +42,12 @@ const STATS: Fields = {
   oldestMs: described(COUNT, "How long the oldest ready job has been waiting."),
 };
 const DATE = described(VALUE, "A date, in Extended JSON.");
+const LIMITS: Fields = { attempts: COUNT, timeoutMs: COUNT };
 const JOB: Schema = {
   title: "Job",
   ...output(
     { key: TEXT, data: VALUE, attempt: COUNT, addedAt: DATE },
-    { runAt: DATE, startedAt: DATE, failedAt: DATE, error: TEXT },
+    { runAt: DATE, startedAt: DATE, failedAt: DATE, error: TEXT, ...LIMITS },
   ),
 };
 
@@ -108,8 +109,8 @@ export const QUEUE_ROUTES: readonly Route[] = [
     at: `POST ${QUEUE}/jobs`,
     summary:
       "Adds a job, unless the queue already has a job with the same key. The first job creates the queue.",
-    requests: ["addJobs"],
-    body: input({ data: VALUE }, { key: TEXT, delayMs: COUNT }),
+    requests: ["addJobs", "scheduleJobs"],
+    body: input({ data: VALUE }, { key: TEXT, delayMs: COUNT, runAt: DATE, ...LIMITS }),
     answers: { 200: output({ added: FLAG }) },
     async run(call) {
       const { data, ...options } = call.body<JobOptions & { data: DocumentValue }>();
@@ -173,7 +174,7 @@ async function listJobs(call: Call): Promise<Reply> {
   const database = call.databaseOver({ execute, begin: (options) => call.begin(options) });
   const jobs = await (await queueOf(call, database)).jobs(state, { limit });
   const show = ([name, value]: [string, unknown]) =>
-    [name, name === "attempt" ? value : call.data(value ?? null)] as const;
+    [name, name === "attempt" || name in LIMITS ? value : call.data(value ?? null)] as const;
   const items = jobs.map((job) => Object.fromEntries(Object.entries(job).map(show)));
   return json({ items, isCut });
 }

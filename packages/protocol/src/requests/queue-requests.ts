@@ -10,9 +10,11 @@
  *    or by another worker on behalf of a dead one.
  * 3. No answer is stored. A worker that has lost one finds unknown claims in the next, and gives them back.
  *
+ * `scheduleJobs` is `addJobs` with the further members of `AddedJob`, which a server of release 0.2.0 must not ignore.
+ *
  * Format: docs/formats/queues.md.
  */
-import { type DocumentValue, utf8Length } from "@kvs/codec/internal";
+import { DATE_MAX_MS, type DocumentValue, utf8Length } from "@kvs/codec/internal";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
 import { TTL_MS_MAX } from "../base/limits.ts";
 import { protocolError } from "../base/protocol-error.ts";
@@ -30,10 +32,19 @@ export const JOBS_MAX = 1000;
 /** The data of a job are written again at each attempt, and its key at each heartbeat. */
 const DATA_BYTES_MAX: number = 1 << 20;
 const KEY_BYTES_MAX = 500;
+/** The limit for the name of a schedule, its expression and its time zone. */
+export const SCHEDULE_BYTES_MAX = 200;
+/** The longest delay of a timer. */
+export const TIMEOUT_MS_MAX: number = 2 ** 31 - 1;
 export const ERROR_CHARACTERS_MAX = 2000;
 
 export type QueueRequest =
   | { readonly type: "addJobs"; readonly collection: string; readonly jobs: readonly AddedJob[] }
+  | {
+      readonly type: "scheduleJobs";
+      readonly collection: string;
+      readonly jobs: readonly AddedJob[];
+    }
   | {
       readonly type: "claimJobs";
       readonly collection: string;
@@ -54,6 +65,13 @@ export interface AddedJob {
   readonly key: string | undefined;
   readonly delayMs: number;
   readonly data: Encoded;
+  /** The job is not due before this time, in milliseconds since 1970. */
+  readonly runAtMs?: number | undefined;
+  readonly attempts?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** Makes this a schedule, whose name is `key`. It replaces a schedule of that name. */
+  readonly cron?: string | undefined;
+  readonly timeZone?: string | undefined;
 }
 
 /** `unstarted` takes the attempt back. */
@@ -77,6 +95,8 @@ export interface WorkerDocument {
     readonly job: DocumentValue;
     readonly claim: number;
     readonly attempt: number;
+    /** The job's own number of attempts, if it has one. */
+    readonly attempts?: number;
   }[];
 }
 
@@ -94,27 +114,42 @@ const STATES = ["idle", "due", "running"] as const;
 export interface QueueAnswers {
   /** Whether any job was new. */
   readonly addJobs: boolean;
+  /** Whether any job was new, or any schedule has changed. */
+  readonly scheduleJobs: boolean;
   /** `undefined` if an earlier copy of the request took effect. */
   readonly claimJobs: ClaimAnswer | undefined;
   readonly awaitJobs: (typeof STATES)[number];
 }
 
-export const QUEUE_ROWS: RequestRows<{ addJobs: 106; claimJobs: 107; awaitJobs: 108 }> = {
+type Adding = { readonly jobs: readonly AddedJob[] };
+
+/** What the rows of `addJobs` and `scheduleJobs` have in common. */
+const ADDING = {
+  forTenants: "belowQuota",
+  isWrite: true,
+  access: "write",
+  scope: "data",
+  audit: {
+    facts: ({ jobs }: Adding) => ({ items: jobs.length }),
+    keys: ({ jobs }: Adding) => ({ ids: jobs.flatMap(({ key }) => key ?? []) }),
+    values: ({ jobs }: Adding) => ({ jobs }),
+    result: unlessChanged,
+  },
+  onRepeat: REPEAT_AS_CHANGED,
+  fields: 2,
+  answer: FLAG,
+} as const;
+
+export const QUEUE_ROWS: RequestRows<{
+  addJobs: 106;
+  claimJobs: 107;
+  awaitJobs: 108;
+  scheduleJobs: 127;
+}> = {
   addJobs: {
+    ...ADDING,
     code: 106,
-    forTenants: "belowQuota",
-    isWrite: true,
-    access: "write",
-    scope: "data",
     targets: [{ scope: "collection", operation: "insert" }],
-    audit: {
-      facts: ({ jobs }) => ({ items: jobs.length }),
-      keys: ({ jobs }) => ({ ids: jobs.flatMap(({ key }) => key ?? []) }),
-      values: ({ jobs }) => ({ jobs }),
-      result: unlessChanged,
-    },
-    onRepeat: REPEAT_AS_CHANGED,
-    fields: 2,
     write(frame, { collection, jobs }) {
       frame.text(collection);
       frame.array(jobs.length * 3);
@@ -127,15 +162,47 @@ export const QUEUE_ROWS: RequestRows<{ addJobs: 106; claimJobs: 107; awaitJobs: 
     read: (reader) => ({
       type: "addJobs",
       collection: reader.text(),
-      jobs: readGroups(reader, 3, () =>
+      jobs: readGroups(reader, 3, () => checkedJob(readJob(reader))),
+    }),
+  },
+  scheduleJobs: {
+    ...ADDING,
+    code: 127,
+    targets: [
+      { scope: "collection", operation: "insert" },
+      {
+        scope: "collection",
+        operation: "modify",
+        when: ({ jobs }) => jobs.some(({ cron }) => cron !== undefined),
+        checkedBy: ["roles"],
+      },
+    ],
+    write(frame, { collection, jobs }) {
+      frame.text(collection);
+      frame.array(jobs.length * 8);
+      for (const { key = "", delayMs, data, cron = "", timeZone = "", ...job } of jobs) {
+        frame.text(key);
+        frame.uint(delayMs);
+        frame.bytes(data.bytes);
+        for (const each of [job.runAtMs, job.attempts, job.timeoutMs]) frame.uintIfAny(each);
+        frame.text(cron);
+        frame.text(timeZone);
+      }
+    },
+    read: (reader) => ({
+      type: "scheduleJobs",
+      collection: reader.text(),
+      jobs: readGroups(reader, 8, () =>
         checkedJob({
-          key: reader.text() || undefined,
-          delayMs: reader.uint(),
-          data: readValue(reader),
+          ...readJob(reader),
+          runAtMs: reader.uintIfAny(),
+          attempts: reader.uintIfAny(),
+          timeoutMs: reader.uintIfAny(),
+          cron: reader.text() || undefined,
+          timeZone: reader.text() || undefined,
         }),
       ),
     }),
-    answer: FLAG,
   },
   claimJobs: {
     code: 107,
@@ -228,6 +295,14 @@ export function checkedJob(job: AddedJob): AddedJob {
   const { key, delayMs, data } = job;
   checkJobKey(key);
   checkInteger("delayMs", delayMs, 0, TTL_MS_MAX);
+  checkInteger("runAt", job.runAtMs, 0, DATE_MAX_MS - 1);
+  checkInteger("attempts", job.attempts, 1);
+  checkInteger("timeoutMs", job.timeoutMs, 1, TIMEOUT_MS_MAX);
+  if (job.cron !== undefined) {
+    checkScheduleText("name", key);
+    checkScheduleText("cron", job.cron);
+    if (job.timeZone !== undefined) checkScheduleText("timeZone", job.timeZone);
+  }
   if (data.bytes.length <= DATA_BYTES_MAX) return job;
   const message =
     `the job data is too large (${data.bytes.length} bytes; the limit is ${DATA_BYTES_MAX}); ` +
@@ -237,9 +312,19 @@ export function checkedJob(job: AddedJob): AddedJob {
 
 /** @throws {KvsError} `BAD_OPTION`. */
 export function checkJobKey(key: string | undefined): void {
-  if (key === undefined || isJobKey(key)) return;
+  if (key !== undefined && !isJobKey(key)) throw badJobKey(key);
+}
+
+export function badJobKey(key: unknown): Error {
   const message = `a job key must be a string of 1 to ${KEY_BYTES_MAX} bytes, but got ${describeGiven(key)}`;
-  throw badArgument("key", message);
+  return badArgument("key", message);
+}
+
+/** @throws {KvsError} `BAD_OPTION`. */
+export function checkScheduleText(option: string, text: unknown): void {
+  if (isJobKey(text, SCHEDULE_BYTES_MAX)) return;
+  const message = `a schedule's "${option}" must be a string of 1 to ${SCHEDULE_BYTES_MAX} bytes, but got ${describeGiven(text)}`;
+  throw badArgument(option, message);
 }
 
 /** @throws {KvsError} `BATCH_TOO_LARGE`. */
@@ -262,8 +347,12 @@ export function claimsOf({ claims }: Partial<WorkerDocument>): WorkerDocument["c
   return [...new Map(valid.map((each) => [each.claim, each])).values()];
 }
 
-function isJobKey(key: unknown): boolean {
-  return typeof key === "string" && key !== "" && utf8Length(key) <= KEY_BYTES_MAX;
+export function isJobKey(key: unknown, bytesMax: number = KEY_BYTES_MAX): key is string {
+  return typeof key === "string" && key !== "" && utf8Length(key) <= bytesMax;
+}
+
+function readJob(reader: FrameReader): AddedJob {
+  return { key: reader.text() || undefined, delayMs: reader.uint(), data: readValue(reader) };
 }
 
 function readResult(reader: FrameReader): JobResult {

@@ -14,7 +14,7 @@ test("every code has a kind, and every kind a code of its own", () => {
   expect(REQUEST_KINDS.map(({ code }) => code)).toEqual(codes);
   expect(new Set(codes).size).toBe(codes.length);
   for (const kind of REQUEST_KINDS) expect(requestKind(kind.code)).toBe(kind);
-  for (const code of [9, 15, 127, 128, 2 ** 40, -1]) expect(requestKind(code)).toBeUndefined();
+  for (const code of [9, 15, 128, 2 ** 40, -1]) expect(requestKind(code)).toBeUndefined();
 });
 
 test("all that changes data is a write", () => {
@@ -56,6 +56,7 @@ test("all that changes data is a write", () => {
     "claim-jobs",
     "declare",
     "replace-index",
+    "schedule-jobs",
   ]);
 });
 

@@ -53,6 +53,7 @@ export type ContentRequestType =
   | "scan"
   | "insert"
   | "addJobs"
+  | "scheduleJobs"
   | "fetch"
   | "fetchEnvelope"
   | "update"
@@ -174,7 +175,14 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return insertInto(this.documents, request, context);
   }
 
-  addJobs(request: RequestOf<"addJobs">, context: RequestContext): Promise<boolean> {
+  scheduleJobs(request: RequestOf<"scheduleJobs">, context: RequestContext): Promise<boolean> {
+    return this.addJobs(request, context);
+  }
+
+  addJobs(
+    request: RequestOf<"addJobs" | "scheduleJobs">,
+    context: RequestContext,
+  ): Promise<boolean> {
     if (this.#deps.queues === undefined) throw misplaced(request.type);
     return this.#deps.queues.add(this.documents, request, context);
   }

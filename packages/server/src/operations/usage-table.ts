@@ -61,6 +61,7 @@ const KINDS: Partial<Record<DataRequest["type"], UsageKind>> = {
   fetchEnvelope: "queries",
   insert: "inserts",
   addJobs: "inserts",
+  scheduleJobs: "inserts",
   claimJobs: "updates",
   update: "updates",
   aggregateInto: "updates",

@@ -29,6 +29,7 @@ const STOPPABLE: ReadonlySet<RequestType> = new Set([
   "modify",
   "aggregateInto",
   "addJobs",
+  "scheduleJobs",
 ]);
 
 export interface WriteDeadlinesDependencies {

@@ -101,6 +101,24 @@ export const DEFINITION_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a typed queue parses the data of a schedule once, and finds and cancels jobs",
+    async run(database) {
+      const db = database.with(app);
+      const mail = db.queue("mail");
+      const cron = "@yearly";
+      await expectError("SCHEMA_VIOLATION", () => mail.schedule("a", { cron, data: {} as never }));
+
+      await mail.schedule("a", { cron, data: { n: 1 } });
+      await mail.add({ n: 1 }, { key: "k", attempts: 1 });
+
+      const states: string[] = (await mail.schedules()).map(({ data }) => data.state);
+      assert.deepEqual([states, (await mail.schedules())[0]?.data], [["new"], PARSED]);
+      assert.deepEqual((await mail.get("k"))?.data, PARSED);
+      assert.equal(await db.transaction((tx) => tx.queue("mail").cancel("k")), true);
+      assert.equal(await mail.get("k"), undefined);
+    },
+  },
+  {
     name: "the feed of a typed handle has the keys and the collections of its definition, and no others",
     async run(database) {
       const db = database.with(app);

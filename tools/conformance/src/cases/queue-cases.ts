@@ -108,13 +108,16 @@ export const QUEUE_CASES: readonly ConformanceCase[] = [
     async run(database) {
       const queue = database.queue<string>("mail");
       const attempts: number[] = [];
-      const worker = queue.work({ ...PATIENT, attempts: 3, backoffMs: 1 }, async (job) => {
-        attempts.push(job.attempt);
-        await job.finish(async (tx) => {
-          await tx.put("sent", true);
-          throw new Error(`no mailbox ${job.data}`);
-        });
-      });
+      const worker = queue.work(
+        { ...PATIENT, attempts: 3, backoffMs: 1, onError() {} },
+        async (job) => {
+          attempts.push(job.attempt);
+          await job.finish(async (tx) => {
+            await tx.put("sent", true);
+            throw new Error(`no mailbox ${job.data}`);
+          });
+        },
+      );
 
       await queue.add("ada", { key: "a" });
       await untilRest(queue);
@@ -192,12 +195,115 @@ export const QUEUE_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a queue's job has a start time and its own attempts, and is found by its key",
+    async run(database) {
+      const queue = database.queue<string>("mail");
+      const runAt = new Date("2999-01-01");
+      const unknown = await queue.get("late");
+      await queue.add("late", { key: "late", runAt, timeoutMs: HOUR_MS });
+      await queue.addMany([{ data: "past", key: "past", runAt: new Date(-1), attempts: 2 }]);
+      const states = [(await queue.get("past"))?.state];
+
+      const options = { ...PATIENT, attempts: 1, backoffMs: 0, onError() {} };
+      const worker = queue.work(options, async ({ key }) => {
+        states.push((await queue.get(key))?.state);
+        throw new Error("broken");
+      });
+      await untilRest(queue, 1);
+      await worker.close();
+
+      states.push((await queue.get("past"))?.state);
+      assert.deepEqual([unknown, states], [undefined, ["ready", "running", "running", "failed"]]);
+      const { addedAt: _addedAt, ...late } = (await queue.get("late"))!;
+      const expected = { key: "late", state: "delayed", data: "late", attempt: 0, runAt };
+      assert.deepEqual(late, { ...expected, timeoutMs: HOUR_MS });
+    },
+  },
+  {
+    name: "a queue's job is cancelled only if the transaction commits, and cannot finish afterwards",
+    async run(database) {
+      const queue = database.queue<null>("expiry");
+      const results = [await queue.cancel("a"), await database.queues()];
+      await queue.add(null, { key: "a" });
+      const dropped = await database.begin();
+      results.push(await dropped.queue("expiry").cancel("a"));
+      await dropped.rollback();
+      const { promise: finished, resolve } = Promise.withResolvers<unknown>();
+
+      const worker = queue.work(PATIENT, async ({ finish }) => {
+        results.push(await database.transaction((tx) => tx.queue("expiry").cancel("a")));
+        await finish((tx) => tx.put("expired", true)).then(resolve, ({ code }) => resolve(code));
+      });
+      assert.equal(await finished, "LEASE_LOST");
+      await worker.close();
+
+      assert.deepEqual([...results, await queue.cancel("a")], [false, [], true, true, false]);
+      assert.deepEqual([await countsOf(queue), await database.kv.get("expired")], [{}, undefined]);
+    },
+  },
+  {
+    name: "a queue's schedules add jobs, and can be listed and removed",
+    async run(database) {
+      const queue = database.queue<string>("reports");
+      const leap = { cron: "0 0 29 2 *", timeZone: "UTC", data: "leap", attempts: 9 };
+      await queue.schedule("tick", { cron: "* * * * * *", data: "tick", attempts: 3 });
+      await queue.schedule("leap", leap);
+      const listed = await queue.schedules();
+      const { promise: started, resolve } = Promise.withResolvers<string>();
+      assert.deepEqual([await countsOf(queue), await queue.purge({ state: "all" })], [{}, 0]);
+
+      const worker = queue.work(PATIENT, (job) =>
+        resolve(`${job.key} ${job.data} ${job.attempts}`),
+      );
+      assert.equal(await started, `tick@${listed[1]!.runAt!.toISOString()} tick 3`);
+      await worker.close();
+
+      assert.deepEqual(listed[0], { name: "leap", ...leap, runAt: listed[0]!.runAt });
+      assert.match(listed[0]!.runAt!.toISOString(), /-02-29T00:00:00/);
+      assert.deepEqual(
+        [await queue.unschedule("tick"), await queue.unschedule("tick")],
+        [true, false],
+      );
+      assert.deepEqual(await queue.schedules(), [listed[0]]);
+    },
+  },
+  {
+    name: "queues refuse wrong schedules, times and limits",
+    async run(database) {
+      const queue = database.queue<unknown>("mail");
+      const daily = { cron: "@daily", data: null };
+      const schedules = [
+        ...["", "daily", "0 0 31 2 *", undefined].map((cron) => ({ ...daily, cron })),
+        ...["", "Mars/Olympus", "BST", 1].map((timeZone) => ({ ...daily, timeZone })),
+        { cron: "@daily" },
+        { ...daily, timezone: "UTC" },
+        "@daily",
+      ];
+      const jobs = [
+        ...["2030-01-01", 5, null, new Date(Number.NaN)].map((runAt) => ({ runAt })),
+        { runAt: new Date(0), delayMs: 1 },
+        { attempts: 0 },
+        { timeoutMs: 2 ** 31 },
+      ];
+
+      for (const each of schedules)
+        await expectError("BAD_OPTION", () => queue.schedule("a", each as never));
+      for (const each of jobs) await expectError("BAD_OPTION", () => queue.add(1, each as never));
+      await expectError("BAD_OPTION", () => queue.schedule("", daily));
+      for (const call of ["get", "cancel", "unschedule"] as const)
+        for (const key of [undefined, { $ne: null }])
+          await expectError("BAD_OPTION", () => queue[call](key as never));
+
+      assert.deepEqual(await database.queues(), []);
+    },
+  },
+  {
     name: "a queue stores the cause of a job's error",
     async run(database) {
       const queue = database.queue<null>("hooks");
       await queue.add(null);
 
-      const worker = queue.work({ ...PATIENT, attempts: 1 }, () => {
+      const worker = queue.work({ ...PATIENT, attempts: 1, onError() {} }, () => {
         throw new TypeError("fetch failed", { cause: new Error("certificate has expired") });
       });
       await untilRest(queue);

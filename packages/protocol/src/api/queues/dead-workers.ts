@@ -10,7 +10,8 @@ import {
   storeSilence,
   storedSilenceMs,
 } from "../leases/holding.ts";
-import { type WorkedQueue, failureOf } from "./queue-job.ts";
+import type { JobFailures } from "./job-failures.ts";
+import type { WorkedQueue } from "./queue-job.ts";
 
 /** Finds the documents of workers in the collection of a queue. */
 export const WORKERS: FindQuery = {
@@ -19,8 +20,7 @@ export const WORKERS: FindQuery = {
 
 interface Settings {
   readonly ttlMs: number;
-  readonly attempts: number;
-  readonly report: (error: unknown) => void;
+  readonly failures: JobFailures;
 }
 
 /** How the stored error of a job begins if its worker has fallen silent. Released workers write the same. */
@@ -80,7 +80,7 @@ export class DeadWorkers {
     this.#isLookDue = false;
     const dueMs = await this.#look().catch((error: unknown) => {
       this.#isLookDue = true;
-      if (this.#state === "watching") this.#settings.report(error);
+      if (this.#state === "watching") this.#settings.failures.report(error);
       return Infinity;
     });
     if (this.#state !== "watching") return;
@@ -105,7 +105,7 @@ export class DeadWorkers {
       const silentMs = askedMs - sinceMs;
       const restMs = silenceMs(worker.ttlMs) - silentMs;
       if (restMs <= 0) {
-        await this.#endClaims(worker._id, worker).catch(this.#settings.report);
+        await this.#endClaims(worker._id, worker).catch(this.#settings.failures.report);
         continue;
       }
       dueMs = Math.min(dueMs, restMs);
@@ -120,15 +120,22 @@ export class DeadWorkers {
   async #endClaims(worker: number, document: WorkerDocument): Promise<void> {
     const [{ executor, collection }, { ttlMs }] = [this.#queue, document];
     const fields = { type: "claimJobs", collection, worker, ttlMs, count: 0 } as const;
-    let results = claimsOf(document).map((claim) =>
-      failureOf(claim, this.#settings.attempts, silenceOf(ttlMs)),
-    );
+    const { failures } = this.#settings;
+    let open = claimsOf(document).map((claim) => ({
+      key: claim.job,
+      result: failures.resultOf(claim, silenceOf(ttlMs)),
+    }));
     const context = { shutdown: this.#stopped.signal };
     for (;;) {
-      const held = new Set((await executor.execute({ ...fields, results }, context))?.held);
-      const left = results.filter(({ claim }) => held.has(claim));
-      if (left.length === 0 || left.length === results.length) return;
-      results = left;
+      const results = open.map(({ result }) => result);
+      const answer = await executor.execute({ ...fields, results }, context);
+      const held = new Set(answer?.held);
+      for (const { key, result } of open) {
+        // If nothing was written, another worker has ended the claims, and has reported them.
+        if (answer?.hasWritten !== false && !held.has(result.claim)) failures.noteLost(key, result);
+      }
+      open = open.filter(({ result }) => held.has(result.claim));
+      if (open.length === 0 || open.length === results.length) return;
     }
   }
 }

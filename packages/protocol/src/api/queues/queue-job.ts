@@ -1,10 +1,16 @@
 import type { DocumentValue } from "@kvs/codec";
-import { CancelSource, describeValue, throwIfCanceled } from "@kvs/env/internal";
+import {
+  CancelSource,
+  type KvsError,
+  describeValue,
+  scheduleUpkeep,
+  throwIfCanceled,
+} from "@kvs/env/internal";
 import { badArgument } from "../../base/arguments.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import type { RetryOptions } from "../../data/transaction-options.ts";
 import type { Executor } from "../../executors/executor.ts";
-import type { JobResult } from "../../requests/queue-requests.ts";
+import { TIMEOUT_MS_MAX } from "../../requests/queue-requests.ts";
 import {
   type HolderContext,
   type PlatformSignal,
@@ -12,7 +18,6 @@ import {
   runFenced,
 } from "../leases/holding.ts";
 import type { Transaction } from "../transactions/transaction.ts";
-import { errorText } from "./error-text.ts";
 
 /** One attempt to run a job, as a worker's handler receives it. */
 export interface Job<Data = DocumentValue, Tx = Transaction> {
@@ -22,9 +27,11 @@ export interface Job<Data = DocumentValue, Tx = Transaction> {
   readonly data: Data;
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
+  /** The number of the last attempt. If that one fails, the job has failed for good. */
+  readonly attempts: number;
   /**
-   * Aborts with `LEASE_LOST` when the worker loses the job. After that, this handler can no longer
-   * finish the job.
+   * Aborts with `LEASE_LOST` when the worker loses the job, or the job exceeds its `timeoutMs`.
+   * After that, this handler can no longer finish the job.
    */
   readonly signal: PlatformSignal;
   /**
@@ -56,6 +63,15 @@ export interface WorkedQueue {
 export interface Claim {
   readonly claim: number;
   readonly attempt: number;
+  /** The job's own number of attempts. Users can write the collection, so it may have any type. */
+  readonly attempts?: unknown;
+}
+
+/** The options of a worker that its jobs need. */
+export interface JobSettings {
+  readonly ttlMs: number;
+  readonly attempts: number;
+  readonly timeoutMs: number | undefined;
 }
 
 export interface ClaimedDocument extends Claim {
@@ -63,35 +79,45 @@ export interface ClaimedDocument extends Claim {
   readonly data: unknown;
   /** Why the last attempt has failed. */
   readonly error?: unknown;
+  readonly timeoutMs?: unknown;
 }
 
 /** A job while its handler runs. */
 export class ClaimedJob implements Claim {
   readonly claim: number;
   readonly attempt: number;
+  readonly attempts: number;
   /** What the handler gets. */
   readonly job: Job<unknown>;
   readonly #queue: WorkedQueue;
   readonly #ttlMs: number;
+  readonly #timeoutMs: number | undefined;
   readonly #lost = new CancelSource();
   #signal: PlatformSignal | undefined;
   /** The transaction of the latest call of `finish`, which decides the attempt. */
   #lastFinish: Promise<unknown> | undefined;
   #isFinishing = false;
   #isFinished = false;
+  #isRemoved = false;
   #hasReturned = false;
 
-  constructor(queue: WorkedQueue, ttlMs: number, document: ClaimedDocument) {
-    const { _id: key, data, attempt, claim } = document;
+  constructor(queue: WorkedQueue, settings: JobSettings, document: ClaimedDocument) {
+    const { _id: key, data, attempt, claim, timeoutMs } = document;
     const signalOf = (): PlatformSignal => (this.#signal ??= this.#newSignal());
     this.claim = claim;
     this.attempt = attempt;
     this.#queue = queue;
-    this.#ttlMs = ttlMs;
+    this.attempts = attemptsOf(document, settings);
+    this.#ttlMs = settings.ttlMs;
+    this.#timeoutMs =
+      typeof timeoutMs === "number" && timeoutMs > 0
+        ? Math.min(timeoutMs, TIMEOUT_MS_MAX)
+        : settings.timeoutMs;
     this.job = {
       key,
       data,
       attempt,
+      attempts: this.attempts,
       finish: (body, options) => this.#finish(body, options),
       get signal() {
         return signalOf();
@@ -99,8 +125,33 @@ export class ClaimedJob implements Claim {
     };
   }
 
-  /** @throws What the handler throws, or the error of its last `finish`. */
-  async run(handler: JobHandler<unknown>): Promise<void> {
+  /** Whether the job is known to have left this claim, so that no failure can be stored for it. */
+  get isGone(): boolean {
+    return this.#isFinished || this.#isRemoved;
+  }
+
+  /**
+   * Runs the handler. It does not wait beyond the time limit, because a handler that hangs would
+   * otherwise occupy its worker for ever.
+   *
+   * @throws What the handler throws, the error of its last `finish`, or `LEASE_LOST` at the limit.
+   */
+  run(handler: JobHandler<unknown>): Promise<void> {
+    const timeoutMs = this.#timeoutMs;
+    if (timeoutMs === undefined) return this.#run(handler);
+    return new Promise((resolve, reject) => {
+      const timer = scheduleUpkeep(this.#queue.context.clock, timeoutMs, () => {
+        const why = `it exceeded its time limit of ${timeoutMs} ms`;
+        reject(this.#lossError(why));
+        this.lose(why);
+      });
+      void this.#run(handler)
+        .then(resolve, reject)
+        .finally(() => timer.cancel());
+    });
+  }
+
+  async #run(handler: JobHandler<unknown>): Promise<void> {
     // The handler gets an async context of its own. What it sets with `AsyncLocalStorage.enterWith`
     // would otherwise stay in the worker's context, and reach later jobs.
     await Promise.resolve();
@@ -113,9 +164,12 @@ export class ClaimedJob implements Claim {
   }
 
   lose(why: string): void {
-    if (this.#isFinished) return;
+    if (!this.#isFinished) this.#lost.cancel(this.#lossError(why));
+  }
+
+  #lossError(why: string): KvsError {
     const message = `the worker has lost the job ${describeValue(this.job.key)}, because ${why}; stop working on the job`;
-    this.#lost.cancel(protocolError("LEASE_LOST", message));
+    return protocolError("LEASE_LOST", message);
   }
 
   /** A signal of the platform costs more than the rest of a short job, so it is made on demand. */
@@ -139,7 +193,8 @@ export class ClaimedJob implements Claim {
     // The job is removed first, so that the body can add its key again.
     const enter = async (tx: Transaction): Promise<void> => {
       const { deletedCount } = await tx.collection(collection).deleteOne(own);
-      if (deletedCount === 0) this.lose("the job was taken over or removed");
+      this.#isRemoved = deletedCount === 0;
+      if (this.#isRemoved) this.lose("the job was taken over or removed");
       throwIfCanceled(signal);
     };
     const finishing = runFenced(
@@ -160,7 +215,7 @@ export class ClaimedJob implements Claim {
   }
 }
 
-/** The result of an attempt that has failed. @param attempts The most that a job gets. */
-export function failureOf({ claim, attempt }: Claim, attempts: number, cause: unknown): JobResult {
-  return { claim, outcome: attempt < attempts ? "retry" : "exhausted", error: errorText(cause) };
+/** The number of attempts that a job gets: its own, or that of the worker. */
+export function attemptsOf({ attempts }: Claim, settings: Pick<JobSettings, "attempts">): number {
+  return typeof attempts === "number" ? attempts : settings.attempts;
 }

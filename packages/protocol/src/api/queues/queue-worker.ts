@@ -28,7 +28,12 @@ import { KnownOptions } from "../../base/known-options.ts";
 import { handleClosed } from "../../base/protocol-error.ts";
 import { objectOf } from "../../data/encoded.ts";
 import { LIVE_WAIT_MS } from "../../requests/live-requests.ts";
-import { type ClaimAnswer, JOBS_MAX, type JobResult } from "../../requests/queue-requests.ts";
+import {
+  type ClaimAnswer,
+  JOBS_MAX,
+  type JobResult,
+  TIMEOUT_MS_MAX,
+} from "../../requests/queue-requests.ts";
 import { DeadWorkers, SILENCE_PREFIX, silenceOf } from "./dead-workers.ts";
 import { checkedTtlMs, heartbeatMs, isOutage, retryMs, silenceMs } from "../leases/holding.ts";
 import {
@@ -36,9 +41,11 @@ import {
   ClaimedJob,
   type Job,
   type JobHandler,
+  type JobSettings,
   type WorkedQueue,
-  failureOf,
+  attemptsOf,
 } from "./queue-job.ts";
+import { JobFailures } from "./job-failures.ts";
 
 /** A worker, which runs a queue's jobs and keeps its process alive until it is closed. */
 export interface QueueWorker extends AsyncDisposable {
@@ -65,8 +72,13 @@ export interface WorkerCloseOptions {
 export interface WorkOptions {
   /** The maximum number of handlers that run at once, from 1 to 1,000. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** How many times a job is tried before it counts as failed. Default: 5. */
+  /** How many times a job is tried before it counts as failed, unless it has its own. Default: 5. */
   readonly attempts?: number | undefined;
+  /**
+   * How long one attempt may run, unless the job has its own limit. After that, the attempt fails,
+   * its signal is aborted, and the worker no longer waits for the handler. Default: no limit.
+   */
+  readonly timeoutMs?: number | undefined;
   /**
    * The delay after the first failed attempt. It doubles with each attempt up to an hour, and up to
    * a quarter is added at random. Default: 1,000.
@@ -79,7 +91,7 @@ export interface WorkOptions {
   readonly ttlMs?: number | undefined;
   /**
    * Receives each error that a handler throws, with its job, and the errors of the worker's own
-   * requests.
+   * requests. Default: a job that fails in its last attempt is printed with `console.error`.
    */
   readonly onError?: ((error: unknown, job?: Job<unknown, unknown>) => void) | undefined;
 }
@@ -87,6 +99,7 @@ export interface WorkOptions {
 const OPTIONS: KnownOptions<WorkOptions> = new KnownOptions("work", {
   concurrency: true,
   attempts: true,
+  timeoutMs: true,
   backoffMs: true,
   ttlMs: true,
   onError: true,
@@ -104,7 +117,11 @@ const FINAL = [
   "COLLECTION_EXISTS",
 ];
 
-type Settings = ReturnType<typeof settingsOf>;
+interface Settings extends JobSettings {
+  readonly concurrency: number;
+  readonly backoffMs: number;
+  readonly failures: JobFailures;
+}
 
 /** What the loop of a worker decides by. */
 interface Progress {
@@ -148,7 +165,7 @@ export class RunningWorker implements QueueWorker {
 
   constructor(queue: WorkedQueue, options: WorkOptions, handler: JobHandler<unknown>) {
     const { random, closers, isClosed } = queue.context;
-    this.#settings = settingsOf(options);
+    this.#settings = settingsOf(queue, options);
     if (isClosed) throw handleClosed();
     this.#queue = queue;
     this.#handler = handler;
@@ -157,7 +174,7 @@ export class RunningWorker implements QueueWorker {
     const close = (): Promise<void> => this.close({ timeoutMs: 0 }).catch(() => undefined);
     closers.add(close);
     this.closed = this.#run().finally(() => closers.delete(close));
-    if (options?.onError !== undefined) this.closed.catch(this.#settings.report);
+    if (options?.onError !== undefined) this.closed.catch(this.#settings.failures.report);
   }
 
   async close(options?: WorkerCloseOptions): Promise<void> {
@@ -310,7 +327,7 @@ export class RunningWorker implements QueueWorker {
 
   /** A round that a shutdown has cut short is no failure. */
   #reportUnlessExpected(error: unknown, shutdown: CancelSignal | undefined): void {
-    if (shutdown?.aborted !== true) this.#settings.report(error);
+    if (shutdown?.aborted !== true) this.#settings.failures.report(error);
   }
 
   #isFinal(error: unknown): boolean {
@@ -341,17 +358,17 @@ export class RunningWorker implements QueueWorker {
     progress.claimsSingly = documents.some(this.#isSuspect);
     if (progress.claimsSingly && held.length + progress.handlerCount > 1) return;
     for (const document of documents)
-      void this.#handle(new ClaimedJob(this.#queue, this.#settings.ttlMs, document));
+      void this.#handle(new ClaimedJob(this.#queue, this.#settings, document));
   }
 
   /** Rule 5. A job's last attempt is always protected. */
-  readonly #isSuspect = ({ attempt, error }: ClaimedDocument): boolean =>
-    attempt >= Math.min(SUSPECT_ATTEMPT, this.#settings.attempts) &&
-    typeof error === "string" &&
-    error.startsWith(SILENCE_PREFIX);
+  readonly #isSuspect = (job: ClaimedDocument): boolean =>
+    job.attempt >= Math.min(SUSPECT_ATTEMPT, attemptsOf(job, this.#settings)) &&
+    typeof job.error === "string" &&
+    job.error.startsWith(SILENCE_PREFIX);
 
   async #handle(claimed: ClaimedJob): Promise<void> {
-    const [{ claim, attempt }, { attempts, backoffMs, report }] = [claimed, this.#settings];
+    const [{ claim, attempt }, { backoffMs, failures }] = [claimed, this.#settings];
     let result: JobResult = { claim, outcome: "done" };
     this.#running.set(claim, claimed);
     this.#progress.handlerCount++;
@@ -360,8 +377,9 @@ export class RunningWorker implements QueueWorker {
     } catch (error) {
       const pauseMs = backoffDelayMs({ firstMs: backoffMs, maxMs: BACKOFF_MS_MAX }, attempt);
       const delayMs = Math.round(pauseMs * (1 + this.#queue.context.random.nextFloat() / 4));
-      result = { ...failureOf(claimed, attempts, error), delayMs };
-      report(error, claimed.job);
+      result = { ...failures.resultOf(claimed, error), delayMs };
+      failures.report(error, claimed.job);
+      if (this.#running.has(claim) && !claimed.isGone) failures.noteThrown(claimed.job.key, result);
     }
     this.#progress.handlerCount--;
     if (this.#running.delete(claim)) this.#results.set(claim, result);
@@ -370,11 +388,15 @@ export class RunningWorker implements QueueWorker {
 
   /** Rule 4. */
   #expireIn(delayMs: number): void {
-    const { ttlMs, attempts } = this.#settings;
+    const { ttlMs, failures } = this.#settings;
     this.#expiry?.cancel();
     this.#expiry = this.#queue.context.clock.schedule(delayMs, () => {
       const why = silenceOf(ttlMs);
-      this.#loseAll(why, (job) => failureOf(job, attempts, why));
+      this.#loseAll(why, (claimed) => {
+        const result = failures.resultOf(claimed, why);
+        if (!claimed.isGone) failures.noteLost(claimed.job.key, result);
+        return result;
+      });
     });
   }
 
@@ -389,20 +411,26 @@ export class RunningWorker implements QueueWorker {
 }
 
 /** @throws {KvsError} `BAD_OPTION`. */
-function settingsOf(options: WorkOptions): {
-  readonly [Name in Exclude<keyof WorkOptions, "onError">]: number;
-} & { readonly report: NonNullable<WorkOptions["onError"]> } {
-  const { concurrency = 1, attempts = 5, backoffMs = 1000, ttlMs, onError } = OPTIONS.read(options);
+function settingsOf({ collection }: WorkedQueue, options: WorkOptions): Settings {
+  const {
+    concurrency = 1,
+    attempts = 5,
+    backoffMs = 1000,
+    timeoutMs,
+    ttlMs,
+    onError,
+  } = OPTIONS.read(options);
   checkInteger("concurrency", concurrency, 1, JOBS_MAX);
   checkInteger("attempts", attempts, 1);
   checkInteger("backoffMs", backoffMs, 0, BACKOFF_MS_MAX);
+  checkInteger("timeoutMs", timeoutMs, 1, TIMEOUT_MS_MAX);
   checkListener("onError", onError);
   return {
     concurrency,
     attempts,
     backoffMs,
     ttlMs: checkedTtlMs(ttlMs),
-    // What the listener throws is the program's unhandled error, and leaves the worker intact.
-    report: (error, job) => void Promise.resolve().then(() => onError?.(error, job)),
+    timeoutMs,
+    failures: new JobFailures(collection, attempts, onError),
   };
 }

@@ -10,18 +10,21 @@ import {
   type AddedJob,
   JOBS_MAX,
   QUEUE_PREFIX,
+  badJobKey,
   checkJobCount,
   checkJobKey,
+  checkScheduleText,
   checkedJob,
+  isJobKey,
 } from "../../requests/queue-requests.ts";
-import type { Collection } from "../collections/collection.ts";
+import { type Collection, ExecutorCollection } from "../collections/collection.ts";
 import { WORKERS } from "./dead-workers.ts";
 import type { HolderContext } from "../leases/holding.ts";
 import type { JobHandler } from "./queue-job.ts";
 import { type QueueWorker, RunningWorker, type WorkOptions } from "./queue-worker.ts";
 import type { Transaction } from "../transactions/transaction.ts";
 
-/** Adds jobs to a queue. Within a transaction, the jobs exist only if the transaction commits. */
+/** Adds and cancels jobs. Within a transaction, that takes effect only if the transaction commits. */
 export interface QueueWriter<Data = DocumentValue> {
   /** The name of the queue. */
   readonly name: string;
@@ -40,9 +43,25 @@ export interface QueueWriter<Data = DocumentValue> {
   add(data: Data, options?: JobOptions): Promise<boolean>;
   /** Adds up to 1,000 jobs in one commit. Each has its `data` and the options of `add`. */
   addMany(jobs: readonly (JobOptions & { readonly data: Data })[]): Promise<void>;
+  /**
+   * Removes the job with this key, in any state. A handler that is running it is not interrupted,
+   * but its `finish` fails, and the job is not retried.
+   *
+   * @returns `false` if the queue has no such job, for example because it is finished.
+   * @throws {KvsError} `BAD_OPTION`.
+   */
+  cancel(key: string): Promise<boolean>;
 }
 
-export interface JobOptions {
+/** The limits of one job. They take precedence over the worker's options of the same names. */
+export interface JobLimits {
+  /** How many times the job is tried before it counts as failed. */
+  readonly attempts?: number | undefined;
+  /** How long one attempt may run. After that, the attempt fails, and its signal is aborted. */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface JobOptions extends JobLimits {
   /**
    * Identifies the job, so that it is not added twice. The key can be used again once the job is
    * finished. Default: a new UUID.
@@ -53,6 +72,29 @@ export interface JobOptions {
    * delay counts as 0. Default: 0.
    */
   readonly delayMs?: number | undefined;
+  /** When the job is due, by the database's clock. A time in the past counts as now. */
+  readonly runAt?: Date | undefined;
+}
+
+/** When a schedule adds a job, and what the job has. */
+export interface ScheduleOptions<Data = DocumentValue> extends JobLimits {
+  /**
+   * A cron expression such as `30 2 * * *` or `@daily`. With six fields, the first is the second.
+   */
+  readonly cron: string;
+  /** The time zone of `cron`, such as `Europe/Berlin`. Default: `UTC`. */
+  readonly timeZone?: string | undefined;
+  /** The data of each job. */
+  readonly data: Data;
+}
+
+/** A schedule, as `queue.schedules` lists it. */
+export interface ScheduleDescription<Data = DocumentValue> extends ScheduleOptions<Data> {
+  /** The name that identifies the schedule in its queue. */
+  readonly name: string;
+  readonly timeZone: string;
+  /** When the next job is due. It is absent if the expression matches no later time. */
+  readonly runAt?: Date;
 }
 
 /** A job queue. Workers run each job at least once. See docs/queues.md. */
@@ -81,6 +123,28 @@ export interface Queue<Data = DocumentValue, Tx = Transaction> extends QueueWrit
    * ```
    */
   work(options: WorkOptions, handler: JobHandler<Data, Tx>): QueueWorker;
+  /**
+   * Stores a schedule, which adds a job at each time that `cron` matches. It replaces a schedule of
+   * the same name. Setting the same schedule again changes nothing, so call this at every start.
+   *
+   * @throws {KvsError} `BAD_OPTION`, `CODEC_…`.
+   *
+   * @example
+   * ```ts
+   * await reports.schedule("nightly", { cron: "30 2 * * *", timeZone: "Europe/Berlin", data: null });
+   * ```
+   */
+  schedule(name: string, options: ScheduleOptions<Data>): Promise<void>;
+  /** Lists the schedules, by name. */
+  schedules(): Promise<ScheduleDescription<Data>[]>;
+  /**
+   * Removes a schedule. The jobs that it has added stay.
+   *
+   * @returns `false` if the queue has no such schedule.
+   */
+  unschedule(name: string): Promise<boolean>;
+  /** Returns the job with this key and its state, or `undefined` if it is finished or unknown. */
+  get(key: string): Promise<(JobDescription<Data> & { readonly state: JobState }) | undefined>;
   /** Counts the jobs in each state, from one snapshot. */
   stats(): Promise<QueueStats>;
   /**
@@ -110,7 +174,7 @@ export type JobState = "ready" | "delayed" | "running" | "failed";
 
 /** The number of jobs in each state. */
 export interface QueueStats extends Readonly<Record<JobState, number>> {
-  /** How many milliseconds the oldest ready job has been due, or 0 if no job is ready. */
+  /** How many milliseconds the oldest ready job or schedule has been due, or 0 if none is. */
   readonly oldestMs: number;
 }
 
@@ -130,7 +194,7 @@ export interface JobSelection<State> {
 }
 
 /** A job, as `queue.jobs` lists it. */
-export interface JobDescription<Data = DocumentValue> {
+export interface JobDescription<Data = DocumentValue> extends JobLimits {
   /** The key that identifies the job in its queue. */
   readonly key: string;
   /** The data that was passed to `add`. */
@@ -150,7 +214,20 @@ export interface JobDescription<Data = DocumentValue> {
 }
 
 const NAME_BYTES_MAX = 200;
-const ADD: KnownOptions<JobOptions> = new KnownOptions("add", { key: true, delayMs: true });
+const ADD: KnownOptions<JobOptions> = new KnownOptions("add", {
+  key: true,
+  delayMs: true,
+  runAt: true,
+  attempts: true,
+  timeoutMs: true,
+});
+const SCHEDULE: KnownOptions<ScheduleOptions<unknown>> = new KnownOptions("schedule", {
+  cron: true,
+  timeZone: true,
+  data: true,
+  attempts: true,
+  timeoutMs: true,
+});
 const LIST: KnownOptions<JobListOptions> = new KnownOptions("jobs", { limit: true });
 const SELECTION = {
   state: { ifUndefined: "name a state, or omit the option" },
@@ -159,6 +236,9 @@ const SELECTION = {
 const ANY_DATE = { $type: "date" };
 /** Gives a document for each claim of each worker. */
 const CLAIMS = [{ $match: WORKERS.filter }, { $unwind: "$claims" }];
+/** The `_id` of a schedule is `{ schedule: name }`. Only objects compare with an object. */
+const SCHEDULES = { _id: { $gte: {} }, _kvs: "schedule" };
+const JOB_PROJECTION = { _kvs: 0, claim: 0, dueAt: 0 } as const;
 const IN_PARTS = { atomic: false };
 
 type Jobs = Collection<object, DocumentValue>;
@@ -183,7 +263,7 @@ export class ExecutorQueueWriter<Data> implements QueueWriter<Data> {
   }
 
   async add(data: Data, options?: JobOptions): Promise<boolean> {
-    return this.#send([encodedJob(data, options)]);
+    return this.send([encodedJob(data, options)]);
   }
 
   async addMany(jobs: readonly (JobOptions & { readonly data: Data })[]): Promise<void> {
@@ -193,11 +273,22 @@ export class ExecutorQueueWriter<Data> implements QueueWriter<Data> {
         "the argument of addMany must be an array such as [{ data, key, delayMs }]",
       );
     checkJobCount(jobs.length);
-    if (jobs.length > 0) await this.#send(jobs.map(({ data, ...rest }) => encodedJob(data, rest)));
+    if (jobs.length > 0) await this.send(jobs.map(({ data, ...rest }) => encodedJob(data, rest)));
   }
 
-  #send(jobs: readonly AddedJob[]): boolean | Promise<boolean> {
-    return this.executor.execute({ type: "addJobs", collection: this.collection, jobs }, PLAIN);
+  async cancel(key: string): Promise<boolean> {
+    requireJobKey(key);
+    return await this.remove({ _id: key, _kvs: "job" });
+  }
+
+  protected send(jobs: readonly AddedJob[]): boolean | Promise<boolean> {
+    const type = jobs.every(isPlain) ? "addJobs" : "scheduleJobs";
+    return this.executor.execute({ type, collection: this.collection, jobs }, PLAIN);
+  }
+
+  protected async remove(filter: object): Promise<boolean> {
+    const documents: Jobs = new ExecutorCollection(this.executor, this.collection);
+    return (await documents.deleteOne(filter)).deletedCount > 0;
   }
 }
 
@@ -226,10 +317,50 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
     return new RunningWorker(queue, options, handler as JobHandler<unknown>);
   }
 
+  async schedule(name: string, options: ScheduleOptions<Data>): Promise<void> {
+    checkScheduleText("name", name);
+    const { cron, timeZone, data, ...limits } = SCHEDULE.read(options);
+    checkScheduleText("cron", cron);
+    if (data === undefined)
+      throw badArgument("data", 'a schedule must have the option "data"; pass null for none');
+    await this.send([checkedJob({ ...encodedJob(data, limits), key: name, cron, timeZone })]);
+  }
+
+  async schedules(): Promise<ScheduleDescription<Data>[]> {
+    const projection = { _kvs: 0, lastKey: 0 } as const;
+    const query = { filter: SCHEDULES, sort: { _id: 1 }, projection } as const;
+    const found = await this.#jobs.find(query).toArray();
+    return found.map(({ _id, ...rest }) => {
+      const { schedule: name } = _id as { readonly schedule: string };
+      return Object.assign({ name }, rest) as ScheduleDescription<Data>;
+    });
+  }
+
+  async unschedule(name: string): Promise<boolean> {
+    checkScheduleText("name", name);
+    return await this.remove({ _id: { schedule: name }, _kvs: "schedule" });
+  }
+
+  async get(key: string): ReturnType<Queue<Data>["get"]> {
+    requireJobKey(key);
+    const [found] = await this.#jobs
+      .aggregate<Omit<JobDescription<Data>, "key"> & { readonly now: Date }>([
+        { $match: { _id: key, _kvs: "job" } },
+        { $project: { ...JOB_PROJECTION, _id: 0 } },
+        { $set: { now: "$$NOW" } },
+      ])
+      .toArray();
+    if (found === undefined) return undefined;
+    const { now, ...job } = found;
+    if (job.runAt !== undefined)
+      return { key, state: job.runAt > now ? "delayed" : "ready", ...job };
+    return { key, state: job.failedAt === undefined ? "running" : "failed", ...job };
+  }
+
   /** One pipeline sees one moment. Unlike a transaction, it needs no leader, so a standby can count too. */
   async stats(): Promise<QueueStats> {
     const [{ runAt, now }, coll] = [await firstWaiting(this.#jobs), this.collection];
-    const counted = (state: JobState, ...stages: object[]): object => ({
+    const counted = (state: string, ...stages: object[]): object => ({
       $unionWith: { coll, pipeline: [...stages, { $count: state }] },
     });
     const jobOfClaim = { from: coll, localField: "claims.job", foreignField: "_id", as: "job" };
@@ -238,6 +369,17 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
         { $match: { runAt: { $lte: now } } },
         { $count: "ready" },
         counted("delayed", { $match: { runAt: { $gt: now } } }),
+        // Schedules are in the same index. To filter them out there, each job would be fetched.
+        counted(
+          "dueSchedules",
+          { $match: SCHEDULES },
+          { $match: { runAt: ANY_DATE, $expr: { $lte: ["$runAt", now] } } },
+        ),
+        counted(
+          "laterSchedules",
+          { $match: SCHEDULES },
+          { $match: { $expr: { $gt: ["$runAt", now] } } },
+        ),
         counted("failed", { $match: { failedAt: ANY_DATE } }),
         counted(
           "running",
@@ -248,7 +390,21 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
       ])
       .toArray();
     const oldestMs = Math.max(0, now.getTime() - runAt.getTime());
-    return Object.assign({ ready: 0, delayed: 0, running: 0, failed: 0, oldestMs }, ...counts);
+    const {
+      ready = 0,
+      delayed = 0,
+      running = 0,
+      failed = 0,
+      dueSchedules = 0,
+      laterSchedules = 0,
+    } = Object.assign({}, ...counts) as Partial<Record<string, number>>;
+    return {
+      ready: ready - dueSchedules,
+      delayed: delayed - laterSchedules,
+      running,
+      failed,
+      oldestMs,
+    };
   }
 
   async jobs(state: JobState, options?: JobListOptions): Promise<JobDescription<Data>[]> {
@@ -256,9 +412,8 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
     checkState(state, ["ready", "delayed", "running", "failed"]);
     checkInteger("limit", limit, 1, JOBS_MAX);
     const filter = { ...(await filterOf(this.#jobs, state)), _kvs: "job" };
-    const projection = { _kvs: 0, claim: 0, dueAt: 0 } as const;
     const found = await this.#jobs
-      .find({ filter, sort: ORDERS[state], projection, limit })
+      .find({ filter, sort: ORDERS[state], projection: JOB_PROJECTION, limit })
       .toArray();
     return found.map(
       ({ _id: key, ...rest }) => Object.assign({ key }, rest) as JobDescription<Data>,
@@ -342,13 +497,29 @@ async function firstWaiting(jobs: Jobs): Promise<{ readonly runAt: Date; readonl
 }
 
 function encodedJob(data: unknown, options: JobOptions | undefined): AddedJob {
-  const { key, delayMs = 0 } = ADD.read(options);
+  const { key, delayMs = 0, runAt, attempts, timeoutMs } = ADD.read(options);
+  if (runAt !== undefined && (!isDate(runAt) || Number.isNaN(runAt.getTime())))
+    throw badArgument("runAt", `"runAt" must be a valid Date, but got ${describeGiven(runAt)}`);
+  if (runAt !== undefined && options?.delayMs !== undefined)
+    throw badArgument("runAt", 'a job must have either "runAt" or "delayMs", but got both');
   return checkedJob({
     key,
+    runAtMs: runAt && Math.max(0, runAt.getTime()),
+    attempts,
+    timeoutMs,
     // A delay is often computed, as `due - Date.now()` or with jitter.
     delayMs: Number.isFinite(delayMs) ? Math.max(0, Math.ceil(delayMs)) : delayMs,
     data: new Encoded(encodeDocument(data as DocumentValue)),
   });
+}
+
+/** Whether `addJobs` can carry the job. A server of release 0.2.0 knows only that request. */
+function isPlain({ runAtMs, attempts, timeoutMs, cron }: AddedJob): boolean {
+  return (runAtMs ?? attempts ?? timeoutMs ?? cron) === undefined;
+}
+
+function requireJobKey(key: string): void {
+  if (!isJobKey(key)) throw badJobKey(key);
 }
 
 function checkState(state: string, states: readonly string[]): void {

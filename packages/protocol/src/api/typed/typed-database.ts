@@ -226,7 +226,10 @@ type ChangeIn<Name, T> = DocumentChange<T, IdOf<T>> & { readonly collection: Nam
 
 /** A queue from a definition. `add` takes the schema's input type, and handlers get its output. */
 export interface DefinedQueue<Data, Input, Tx>
-  extends Omit<Queue<Data, Tx>, keyof QueueWriter>, QueueWriter<Input> {}
+  extends
+    Omit<Queue<Data, Tx>, keyof QueueWriter | "schedule">,
+    QueueWriter<Input>,
+    Pick<Queue<Input>, "schedule"> {}
 
 type QueueName<App extends DatabaseDefinition> = keyof NonNullable<App["queues"]> & string;
 

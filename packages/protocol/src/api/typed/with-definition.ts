@@ -118,6 +118,10 @@ class Overlays {
   queue<Data>(queue: Queue<Data>): Queue<Data> {
     const parser = this.#jobParsers.get(queue.name);
     const dataOf = ({ data }: { readonly data: Data }): Data => parser?.longs?.(data) ?? data;
+    const typed = <T extends { readonly data: Data }>(each: T): T => ({
+      ...each,
+      data: dataOf(each),
+    });
     const typedJob = (job: Job<Data>): Job<Data> =>
       overlay(job, {
         data: dataOf(job),
@@ -125,8 +129,20 @@ class Overlays {
       });
     return overlay(queue, {
       ...parsingAdds(queue, parser),
-      jobs: async (...given) =>
-        (await queue.jobs(...given)).map((job) => ({ ...job, data: dataOf(job) })),
+      jobs: async (...given) => (await queue.jobs(...given)).map(typed),
+      async get(key) {
+        const job = await queue.get(key);
+        return job && typed(job);
+      },
+      async schedule(name, options) {
+        // The plain call explains what is wrong with options that have no data.
+        const data = options?.data === undefined ? undefined : parser?.parse(options.data);
+        await queue.schedule(
+          name,
+          data === undefined ? options : { ...options, data: data as Data },
+        );
+      },
+      schedules: async () => (await queue.schedules()).map(typed),
       work(...given: unknown[]) {
         // The handler comes first or after the options.
         const changed = given.map((each) => withArgument(each as JobHandler<Data>, typedJob));

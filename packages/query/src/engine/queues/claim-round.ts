@@ -38,7 +38,7 @@ const ROUND_BYTES: number = 2 << 20;
 
 type Claim = WorkerDocument["claims"][number];
 
-interface RoundParts {
+export interface RoundParts {
   readonly rows: RowStore;
   readonly documents: DocumentRows;
   readonly collection: StoredCollection;
@@ -123,7 +123,8 @@ export class ClaimRound {
 
   #end(job: StoredJob | undefined, { claim, attempt }: Claim, result: JobResult): void {
     if (job?.members.claim !== claim || job.members.runAt !== undefined) return;
-    const { outcome, delayMs, error = job.members.error } = result;
+    const { delayMs, error = job.members.error } = result;
+    const outcome = outcomeOf(result, attempt, job.members);
     const [{ key, before }, { dueAt }] = [job, job.members];
     const later = toDate(Math.floor(this.#parts.rows.nowMs()) + (delayMs ?? 0));
     const runAt = delayMs === undefined && isDate(dueAt) ? dueAt : later;
@@ -134,19 +135,20 @@ export class ClaimRound {
 
   #claim(job: StoredJob | undefined): void {
     if (job?.members.runAt === undefined) return;
-    const [{ runAt, attempt: last, error }, now] = [job.members, this.#now()];
+    const [{ runAt, attempt: last, attempts, error }, now] = [job.members, this.#now()];
     if (isDate(runAt) && runAt > now) return;
     const { claims, jobs } = this.#draft;
     const claim = this.#parts.beat + jobs.length;
     const attempt = typeof last === "number" ? last + 1 : 1;
     const row = this.#put(job, { attempt, claim, dueAt: runAt, startedAt: now, error });
-    claims.push({ job: job.id, claim, attempt });
+    claims.push({ job: job.id, claim, attempt, ...(typeof attempts === "number" && { attempts }) });
     jobs.push(storedDocument(job.key, row));
   }
 
   /** @returns The new row. */
   #put(job: StoredJob, members: JobMembers): Uint8Array {
-    const encoded = encodeJob({ addedAt: job.members.addedAt, ...members }, job.data);
+    const { addedAt, attempts, timeoutMs } = job.members;
+    const encoded = encodeJob({ addedAt, attempts, timeoutMs, ...members }, job.data);
     const change = putAt(job, encoded, this.#parts.documents);
     this.#draft.changes.push(change);
     return change.value;
@@ -155,6 +157,16 @@ export class ClaimRound {
   #now(): Date {
     return toDate(Math.floor(this.#parts.rows.nowMs()));
   }
+}
+
+/** A job's own number of attempts takes precedence, even if its worker is too old to know it. */
+function outcomeOf(
+  { outcome }: JobResult,
+  attempt: number,
+  { attempts }: JobMembers,
+): JobResult["outcome"] {
+  if (typeof attempts !== "number" || outcome === "done" || outcome === "unstarted") return outcome;
+  return attempt < attempts ? "retry" : "exhausted";
 }
 
 function newDraft(): Draft {

@@ -12,7 +12,7 @@ import { type RowTarget, documentRow } from "../../rows/document-input.ts";
 import { decodeDocumentRow, storedDocument } from "../../rows/rows.ts";
 import type { DocumentChange } from "../../rows/write-parts.ts";
 
-/** What a job has beside its data. Users can write the collection, so a stored member may have any type. */
+/** What a job or a schedule has beside its data. Users can write the collection, so a stored member may have any type. */
 export type JobMembers = {
   readonly [Name in (typeof NAMES)[number]]?: DocumentValue | undefined;
 };
@@ -26,6 +26,11 @@ const NAMES = [
   "startedAt",
   "failedAt",
   "error",
+  "attempts",
+  "timeoutMs",
+  "cron",
+  "timeZone",
+  "lastKey",
 ] as const;
 const MEMBERS = new MemberNames(new Set(NAMES));
 const DATA = new MemberNames(new Set(["data"]));
@@ -51,8 +56,12 @@ export function readJob(key: Uint8Array, before: Uint8Array): StoredJob {
   return { key, id: idOf(document), before, members: decodeMembers(document.data, MEMBERS), data };
 }
 
-export function encodeJob(members: JobMembers, data: Uint8Array): Uint8Array {
-  return objectWith({ _kvs: "job", ...members }, "data", data);
+export function encodeJob(
+  members: JobMembers,
+  data: Uint8Array,
+  kind: "job" | "schedule" = "job",
+): Uint8Array {
+  return objectWith({ _kvs: kind, ...members }, "data", data);
 }
 
 /** The change that stores an encoded document at a place. */

@@ -1,13 +1,15 @@
-import { checkDocumentSoon, encodeValueKey, toDate } from "@kvs/codec/internal";
+import { type DocumentValue, checkDocumentSoon, encodeValueKey, toDate } from "@kvs/codec/internal";
 import {
   KvsError,
   type Random,
+  type TimeZones,
   type Timer,
   randomId,
   scheduleUpkeep,
   throwIfCanceled,
 } from "@kvs/env/internal";
 import {
+  type AddedJob,
   type Answers,
   type ClaimAnswer,
   JOBS_MAX,
@@ -25,19 +27,27 @@ import { pollEndMs } from "../../rows/long-poll.ts";
 import type { RowSource } from "../../rows/row-store.ts";
 import { rowKey, rowRange, spaceAt } from "../../rows/rows.ts";
 import type { DocumentChange } from "../../rows/write-parts.ts";
-import { ClaimRound } from "./claim-round.ts";
+import { ClaimRound, type RoundParts } from "./claim-round.ts";
 import { DueJobs } from "./due-jobs.ts";
-import { encodeJob, putAt } from "./job-rows.ts";
+import { type StoredJob, encodeJob, putAt, readJob } from "./job-rows.ts";
 import {
   type QueueCollection,
   type QueueDependencies,
   queueCollection,
 } from "./queue-collection.ts";
+import { fireSchedule, isScheduleKey, scheduleEncoder } from "./schedules.ts";
 
 /** A queue's head is forgotten when no worker has asked for one to two times this long. */
 const KEPT_MS = 300_000;
 /** The ids of workers are numbers, and sort before all texts. */
 const FIRST_TEXT = encodeValueKey("");
+
+/** A job or a schedule that is about to be stored. */
+interface Addition {
+  readonly id: DocumentValue;
+  /** Returns the new document, or `undefined` to leave the stored one as it is. */
+  readonly encode: (stored: StoredJob | undefined) => Uint8Array | undefined;
+}
 
 /** Answers the requests of all queues of a store, on the node that leads. queue-requests.ts of `@kvs/protocol` has the rules. */
 export class Queues {
@@ -61,32 +71,39 @@ export class Queues {
   /** @param documents Those of a database, or of a transaction. */
   async add(
     documents: DocumentRows,
-    { collection: name, jobs }: RequestOf<"addJobs">,
+    { collection: name, jobs }: RequestOf<"addJobs" | "scheduleJobs">,
     context: RequestContext,
   ): Promise<boolean> {
     const { rows, database, resolver } = documents;
     // Time and ids are taken before the first wait, so that jobs run in the order of their calls.
     const nowMs = Math.floor(rows.nowMs());
-    const byId = new Map<string, Uint8Array>();
+    const byId = new Map<string, Addition>();
     const named = jobs.map((job) => [job.key ?? rows.uuids.next(), job] as const);
-    for (const [id, { delayMs, data }] of named) {
-      if (byId.has(id)) continue;
-      const members = { addedAt: toDate(nowMs), attempt: 0, runAt: toDate(nowMs + delayMs) };
-      const document = encodeJob(members, data.bytes);
-      byId.set(id, document);
-      await (checkDocumentSoon(document, rows.budget) ?? rows.budget.wait());
+    for (const [key, job] of named) {
+      if (byId.has(key)) continue;
+      const addition = additionOf(key, job, nowMs, rows.timeZones);
+      byId.set(key, addition);
+      await (checkDocumentSoon(addition.encode(undefined)!, rows.budget) ?? rows.budget.wait());
     }
+    if (jobs.some(needsFormat25) && !(await this.#deps.rows.hasFormat25())) {
+      const message =
+        'schedules, and the options "attempts" and "timeoutMs" of a job, need data format 25; ' +
+        "upgrade all nodes that run release 0.2.0";
+      throw protocolError("CLUSTER_VERSION", message);
+    }
+    const additions = [...byId.values()];
     return whileMoved(async () => {
       const queue = (await this.#find(database, name, true))!;
       if ((await resolver.space(name, true)) !== queue.space) throw collectionMoved(name);
-      const keys = Array.from(byId.keys(), (id) => rowKey(queue.space, checkedIdKey(id)));
+      const keys = additions.map(({ id }) => rowKey(queue.space, checkedIdKey(id)));
       const evaluate = async (): Promise<Evaluation> => {
         const changes: DocumentChange[] = [];
-        for (const [at, [id, document]] of [...byId].entries()) {
+        for (const [at, { id, encode }] of additions.entries()) {
           if (at > 0) await rows.budget.wait();
           const key = keys[at]!;
-          if ((await rows.readForWrite(key)) === undefined)
-            changes.push(putAt({ key, id, before: undefined }, document, documents));
+          const before = (await rows.readForWrite(key))?.value;
+          const document = encode(before && readJob(key, before));
+          if (document !== undefined) changes.push(putAt({ key, id, before }, document, documents));
         }
         return mutationsFor(documents.target(queue), changes);
       };
@@ -105,9 +122,11 @@ export class Queues {
       this.#using(documents.database, request.collection, async (due, collection) => {
         let answer: ClaimAnswer = { hasWritten: false, held: [], jobs: [] };
         if (collection !== undefined) {
-          const beat = randomId(random);
-          const round = new ClaimRound({ rows, documents, collection, beat }, request);
-          answer = await due.pick(collection.space, count, (keys) => round.run(keys, context));
+          const parts = { rows, documents, collection, beat: randomId(random) };
+          const round = new ClaimRound(parts, request);
+          answer = await due.pick(collection.space, count, async (keys) =>
+            round.run(keys.some(isScheduleKey) ? await fired(parts, keys, context) : keys, context),
+          );
         }
         if (answer.jobs.length > 0) due.alarm(request.ttlMs);
         if (answer.jobs.length === count) due.wake(request.worker, false); // it has no room for the next job
@@ -236,4 +255,33 @@ export class Queues {
   #requireOpen(): void {
     if (this.#closedFor !== undefined) throw this.#closedFor;
   }
+}
+
+/** @throws {KvsError} `BAD_OPTION`. */
+function additionOf(key: string, job: AddedJob, nowMs: number, zones?: TimeZones): Addition {
+  if (job.cron !== undefined)
+    return { id: { schedule: key }, encode: scheduleEncoder(job, nowMs, zones) };
+  const { delayMs, runAtMs = 0, attempts, timeoutMs, data } = job;
+  // A time in the past does not move a job ahead of those that are ready.
+  const runAt = toDate(Math.max(nowMs + delayMs, runAtMs));
+  const members = { addedAt: toDate(nowMs), attempt: 0, runAt, attempts, timeoutMs };
+  const document = encodeJob(members, data.bytes);
+  return { id: key, encode: (stored) => (stored === undefined ? document : undefined) };
+}
+
+/** A leader of release 0.2.0 would drop these members, and would take a schedule for a job. */
+function needsFormat25({ cron, attempts, timeoutMs }: AddedJob): boolean {
+  return (cron ?? attempts ?? timeoutMs) !== undefined;
+}
+
+/** Fires the schedules among some row keys, and puts the keys of their new jobs in their place. */
+async function fired(
+  parts: RoundParts,
+  keys: readonly Uint8Array[],
+  context: RequestContext,
+): Promise<Uint8Array[]> {
+  const jobs = await Promise.all(
+    keys.map(async (key) => (isScheduleKey(key) ? fireSchedule(parts, key, context) : key)),
+  );
+  return jobs.filter((key) => key !== undefined);
 }

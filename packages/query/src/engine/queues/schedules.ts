@@ -1,0 +1,142 @@
+/**
+ * The schedules of a queue. A schedule is a document with a `runAt`, so it becomes due like a job.
+ * The leader then adds a job for it, before it claims jobs for the worker that has asked.
+ *
+ * 1. One commit adds the job and advances `runAt`, so each time fires at most once.
+ * 2. `runAt` advances past the present, so all missed times together fire once.
+ * 3. A time is skipped while the schedule's last job is waiting or running.
+ * 4. Nothing that happens to a job changes its schedule.
+ *
+ * Format: docs/formats/queues.md.
+ */
+import { type NextTime, parseCron } from "@kvs/archive/cron/internal";
+import { compareBytes, encodeValueKey, isDate, toDate } from "@kvs/codec/internal";
+import { type TimeZones, describeValue } from "@kvs/env/internal";
+import {
+  type AddedJob,
+  type RequestContext,
+  SCHEDULE_BYTES_MAX,
+  badArgument,
+  isJobKey,
+} from "@kvs/protocol/internal";
+import { type Evaluation, UNORDERED } from "@kvs/txn/internal";
+import { mutationsFor } from "../../execution/mutations-for.ts";
+import { checkedIdKey } from "../../rows/document-id.ts";
+import { SPACE_BYTES, rowKey } from "../../rows/rows.ts";
+import type { RoundParts } from "./claim-round.ts";
+import { type JobMembers, type StoredJob, encodeJob, putAt, readJob } from "./job-rows.ts";
+
+/** The `_id` of a schedule is an object, so the first byte of its key tells it from a job. */
+const OBJECT_TAG: number = encodeValueKey({})[0]!;
+
+/** @param key A row key in the collection of a queue. */
+export function isScheduleKey(key: Uint8Array): boolean {
+  return key[SPACE_BYTES] === OBJECT_TAG;
+}
+
+/** Fires a schedule if it is due. @returns The row key of the job, if one was added. */
+export async function fireSchedule(
+  { rows, documents, collection }: RoundParts,
+  key: Uint8Array,
+  context: RequestContext,
+): Promise<Uint8Array | undefined> {
+  const row = (await rows.read(key))?.value;
+  if (row === undefined) return undefined;
+  const schedule = readJob(key, row);
+  const { runAt, attempts, timeoutMs, lastKey } = schedule.members;
+  const nowMs = Math.floor(rows.nowMs());
+  const dueAt = isDate(runAt) ? runAt : toDate(nowMs);
+  if (runAt === undefined || dueAt.getTime() > nowMs) return undefined;
+  const keyOf = (id: string): Uint8Array => rowKey(collection.space, checkedIdKey(id));
+  const id = `${nameOf(schedule)}@${dueAt.toISOString()}`;
+  const jobKey = keyOf(id);
+  if (rows.transactions.isLocked(key) || rows.transactions.isLocked(jobKey)) return undefined;
+  const nextMs = timesOf(schedule.members, rows.timeZones)?.(nowMs) ?? Infinity;
+  let isAdded = false;
+  const isUnfinished = async (jobId: unknown): Promise<boolean> => {
+    if (!isJobKey(jobId)) return false;
+    const found = await rows.read(keyOf(jobId));
+    return found !== undefined && readJob(keyOf(jobId), found.value).members.failedAt === undefined;
+  };
+  const evaluate = async (): Promise<Evaluation> => {
+    const target = documents.target(collection, true);
+    const current = (await rows.readForWrite(key))?.value;
+    isAdded = false;
+    if (current === undefined || compareBytes(current, row) !== 0) return mutationsFor(target, []);
+    isAdded = !(await isUnfinished(lastKey)) && (await rows.readForWrite(jobKey)) === undefined;
+    const advanced = {
+      ...schedule.members,
+      runAt: nextMs === Infinity ? undefined : toDate(nextMs),
+      lastKey: isAdded ? id : lastKey,
+    };
+    const changes = [putAt(schedule, encodeJob(advanced, schedule.data, "schedule"), documents)];
+    if (isAdded) {
+      const members = { addedAt: toDate(nowMs), attempt: 0, runAt: dueAt, attempts, timeoutMs };
+      const place = { key: jobKey, id, before: undefined };
+      changes.push(putAt(place, encodeJob(members, schedule.data), documents));
+    }
+    return mutationsFor(target, changes);
+  };
+  await rows.write([key, jobKey], evaluate, undefined, UNORDERED, context);
+  return isAdded ? jobKey : undefined;
+}
+
+/**
+ * Checks a schedule, and returns a function that makes its document from the stored one. The
+ * function returns `undefined` if nothing would change. A schedule keeps its next time unless its
+ * expression or time zone changes, so a restart neither loses nor repeats a run.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function scheduleEncoder(
+  { cron, timeZone = "UTC", attempts, timeoutMs, data }: AddedJob,
+  nowMs: number,
+  zones: TimeZones | undefined,
+): (stored: StoredJob | undefined) => Uint8Array | undefined {
+  if (offsetsOf(timeZone, zones) === undefined) {
+    const message = `"timeZone" must be a name such as "Europe/Berlin", but got ${describeValue(timeZone)}`;
+    throw badArgument("timeZone", message);
+  }
+  const nextMs = timesOf({ cron, timeZone }, zones)?.(nowMs) ?? Infinity;
+  if (nextMs === Infinity) {
+    const message =
+      '"cron" must be a cron expression that matches a future time, such as "30 2 * * *", ' +
+      `but got ${describeValue(cron)}`;
+    throw badArgument("cron", message);
+  }
+  return (stored) => {
+    const old = stored?.members ?? {};
+    const hasSameTimes = old.cron === cron && old.timeZone === timeZone && isDate(old.runAt);
+    const hasSameLimits = old.attempts === attempts && old.timeoutMs === timeoutMs;
+    if (hasSameTimes && hasSameLimits && compareBytes(stored!.data, data.bytes) === 0)
+      return undefined;
+    const runAt = hasSameTimes ? old.runAt : toDate(nextMs);
+    const members = { cron, timeZone, runAt, attempts, timeoutMs, lastKey: old.lastKey };
+    return encodeJob(members, data.bytes, "schedule");
+  };
+}
+
+/** Whoever may write the collection can give a document any `_id`. */
+function nameOf({ id }: StoredJob): string {
+  const { schedule } = id as { readonly schedule?: unknown };
+  return isJobKey(schedule, SCHEDULE_BYTES_MAX) ? schedule : "";
+}
+
+/** Returns `undefined` if the expression or the time zone is invalid. */
+function timesOf(
+  { cron, timeZone }: JobMembers,
+  zones: TimeZones | undefined,
+): NextTime | undefined {
+  if (typeof cron !== "string" || cron.length > SCHEDULE_BYTES_MAX) return undefined;
+  const offsetMs = typeof timeZone === "string" ? offsetsOf(timeZone, zones) : undefined;
+  return offsetMs && parseCron(cron, offsetMs);
+}
+
+function offsetsOf(
+  timeZone: string,
+  zones: TimeZones | undefined,
+): ((utcMs: number) => number) | undefined {
+  if (timeZone === "UTC") return () => 0;
+  if (zones?.offsetSeconds(timeZone, 0) === undefined) return undefined;
+  return (utcMs) => 1000 * zones.offsetSeconds(timeZone, utcMs)!;
+}
