@@ -59,7 +59,7 @@ function addTargetCommands(parent: Command, { invocationOf, keyOptions }: Shared
     );
   fromTarget("log")
     .description(
-      "list the drops and large deletions in a continuous backup, each with the --at value that undoes it",
+      "list the drops, large deletions and large updates in a continuous backup, each with the --at value that undoes it",
     )
     .action(async (flags: TargetFlags, command: Command) =>
       (await import("./commands/backups.ts")).log(invocationOf(command), flags),

@@ -1,9 +1,9 @@
 /**
  * Finds the commits that somebody may want to undo, for the list in each log segment.
  *
- * Drops, replacements and large deletions are listed as they come. Small deletions are everyday work, and are listed only as a
- * series: many from one collection, without a pause. A series is listed again whenever its count has doubled, because each
- * list costs an upload, and a program may delete a few documents in every second for years.
+ * Drops, replacements, large deletions and large updates are listed as they come. Small deletions are everyday work, and are
+ * listed only as a series: many from one collection, without a pause. A series is listed again whenever its count has doubled,
+ * because each list costs an upload, and a program may delete a few documents in every second for years.
  *
  * An accident of several commits may begin with small ones, as the drop of a database begins with its few keys. So a series that
  * runs into a listed commit is listed too, however short it is. It keeps an entry of its own, since it may be unrelated.
@@ -54,14 +54,15 @@ export async function findDeletions(
     found.set(`series ${deletion.version} ${name}`, deletion);
     series.set(name, { deletion, listedCount: deletion.count });
   };
-  /** The key in `found` of the latest large deletion of each name. */
+  /** The key in `found` of the latest entry of each kind and name. */
   const latest = new Map<string, string>();
   const add = (note: DeletionNote, version: Timestamp, versionBefore: Timestamp): void => {
-    listBeginning(note.beginsIn ?? note.name, version);
-    const last = note.kind === "delete" ? found.get(latest.get(note.name) ?? "") : undefined;
-    const open = last !== undefined && isOpenAt(last, version) ? last : undefined;
-    const key = `${note.kind} ${open?.version ?? version} ${note.name}`;
-    if (note.kind === "delete") latest.set(note.name, key);
+    const { kind, name } = note;
+    if (kind !== "update") listBeginning(note.beginsIn ?? name, version);
+    const last = found.get(latest.get(`${kind} ${name}`) ?? "");
+    const open = last !== undefined && isContinuedAt(last, version) ? last : undefined;
+    const key = `${kind} ${open?.version ?? version} ${name}`;
+    latest.set(`${kind} ${name}`, key);
     found.set(key, extended(open, note, version, versionBefore));
   };
   for (let at = 0; at < commits.length && source.describe !== undefined; at++) {
@@ -80,8 +81,13 @@ export async function findDeletions(
   return { deletions, series: new Map(open) };
 }
 
+/** Whether a large deletion or update at this timestamp belongs to an earlier entry of its kind and name. */
+export function isContinuedAt(earlier: Deletion, version: Timestamp): boolean {
+  return (earlier.kind === "delete" || earlier.kind === "update") && isOpenAt(earlier, version);
+}
+
 /** Whether a commit with this timestamp would continue the deletion. */
-export function isOpenAt({ lastVersion }: Deletion, version: Timestamp): boolean {
+function isOpenAt({ lastVersion }: Deletion, version: Timestamp): boolean {
   return timestampToMs(version) - timestampToMs(lastVersion) < DELETION_PAUSE_MS;
 }
 

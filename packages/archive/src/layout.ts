@@ -142,22 +142,22 @@ export function decodeRecord(name: string, content: Uint8Array): unknown {
   }
 }
 
-/** What one commit has removed, in the words of the layer that knows names. */
+/** What one commit has removed or overwritten, in the words of the layer that knows names. */
 export interface DeletionNote {
   /**
    * `delete` is a large deletion. `series` is a small one, which is listed only if many follow each other. `replace` has put
-   * other documents in the place of a collection.
+   * other documents in the place of a collection. `update` has changed many documents.
    */
-  readonly kind: "delete" | "series" | "drop" | "replace";
+  readonly kind: "delete" | "series" | "update" | "drop" | "replace";
   /** For example `shop.orders`. */
   readonly name: string;
-  /** How many documents or keys were deleted; 0 if a drop or a replacement does not say. */
+  /** How many documents or keys were deleted or updated; 0 if a drop or a replacement does not say. */
   readonly count: number;
   /** The name of small deletions that may be this accident's first commits. Default: `name`. */
   readonly beginsIn?: string;
 }
 
-/** A drop, a replacement, or deletions that follow each other. A `series` may have gone on to twice its count. */
+/** A drop, a replacement, or deletions or updates that follow each other. A `series` may have gone on to twice its count. */
 export interface Deletion extends Omit<DeletionNote, "beginsIn"> {
   /** Its first and its last commit. */
   readonly version: Timestamp;

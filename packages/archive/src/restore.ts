@@ -15,7 +15,7 @@ import {
   timestampToMs,
 } from "@kvs/txn/internal";
 import { archiveError } from "./archive-error.ts";
-import { isOpenAt } from "./deletions.ts";
+import { isContinuedAt } from "./deletions.ts";
 import { type Deletion, timelineOf } from "./layout.ts";
 import { type ObjectStore } from "./object-store.ts";
 import {
@@ -142,7 +142,7 @@ export interface ListedDeletion extends Deletion {
 }
 
 /**
- * The drops, replacements and large deletions in the log, oldest first.
+ * The drops, replacements, large deletions and large updates in the log, oldest first.
  *
  * Cost: reads the manifests, and one object for each log segment that has any, and keeps the result in memory.
  *
@@ -187,8 +187,7 @@ export async function* listDeletions(
 /** The count of both entries together, if the later one continues the earlier one. */
 function mergedCount(earlier: Deletion, later: Deletion): number | undefined {
   if (later.kind === "series") return later.version === earlier.version ? later.count : undefined;
-  const continues = later.kind === "delete" && isOpenAt(earlier, later.version);
-  return continues ? earlier.count + later.count : undefined;
+  return isContinuedAt(earlier, later.version) ? earlier.count + later.count : undefined;
 }
 
 export async function surveyOf(target: TargetClient): Promise<Survey> {

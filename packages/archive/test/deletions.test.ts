@@ -11,6 +11,7 @@ const note =
   (kind: DeletionNote["kind"]) =>
   (count = 0, name = "a"): DeletionNote => ({ kind, name, count });
 const [large, small, drop] = [note("delete"), note("series"), note("drop")];
+const update = note("update");
 
 /** Lists the deletions of some segments as `kind name count: the commit before, the first, the last`. */
 function listed(segments: readonly (readonly Commit[])[]): Promise<string[]> {
@@ -55,6 +56,18 @@ test.each<[string, Commit[], string[]]>([
       [3, large(5)],
     ],
     ["delete a 8: 0 1 3", "delete b 4: 1 2 2"],
+  ],
+  [
+    "large updates with short pauses are one, apart from deletions, and begin with no series",
+    [
+      [1, small(1)],
+      [2, update(10)],
+      [3, update(20)],
+      [5000, update(30)],
+      [5001, large(40)],
+      [5002, update(50)],
+    ],
+    ["update a 30: 1 2 3", "update a 80: 3 5000 5002", "delete a 40: 5000 5001 5001"],
   ],
   [
     "each drop is listed, and does not interrupt a deletion",

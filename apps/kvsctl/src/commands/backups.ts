@@ -77,12 +77,13 @@ export function log({ output }: Invocation, flags: TargetFlags): Promise<void> {
         drop: `dropped ${name}`,
         replace: `replaced ${name} through ${name.startsWith("tenant ") ? "a restore" : "a rename or $out"}`,
         delete: `deleted ${count} from ${name}`,
+        update: `updated ${count} in ${name}`,
         series: `deleted ${count} or more from ${name}, a few at a time`,
       }[kind];
       if (output.isJson) await output.value(deletion);
       else await output.line(`${isoOf(timeMs)}  ${what}  (to undo: --at ${versionBefore})`);
     }
-    if (isEmpty) await output.say("the backups contain no drops or large deletions");
+    if (isEmpty) await output.say("the backups contain no drops, large deletions or large updates");
   });
 }
 

@@ -17,6 +17,7 @@ import {
   type WriteCall,
 } from "@kvs/txn/internal";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
+import { updatedMark } from "../rows/change-log-rows.ts";
 import {
   checkedIdKey,
   duplicateId,
@@ -175,7 +176,9 @@ export class ModifyRows implements Modifier {
       const changes: DocumentChange[] = [];
       return andThen(finish(this.#evaluate(batch, changes)), (found) => {
         answer = found;
-        return andThen(mutationsFor(target, changes), withAnswer);
+        const mutations = mutationsFor(target, changes);
+        if (!isCounted || changes[0]?.type !== "put") return andThen(mutations, withAnswer);
+        return andThen(mutations, (evaluated) => withAnswer(withUpdatedMark(evaluated, changes)));
       });
     };
     const session = isWithin ? undefined : call.session;
@@ -321,6 +324,13 @@ export class ModifyRows implements Modifier {
     this.#grown?.release();
     this.#grown = undefined;
   }
+}
+
+/** Lets the log of a continuous backup list a large update. An upserted document is no update. */
+function withUpdatedMark(evaluated: Evaluation, changes: readonly DocumentChange[]): Evaluation {
+  const { key, before } = changes[0]!;
+  if (before === undefined || !("mutations" in evaluated)) return evaluated;
+  return { ...evaluated, mutations: [...evaluated.mutations, updatedMark(key, changes.length)] };
 }
 
 function bytesOf(mutations: readonly Mutation[]): number {

@@ -6,6 +6,7 @@
  *   2 offset (8)                             the head of a commit: count, staged, bytes (varints), changes
  *   3 offset (8) ordinal (4) piece (1)       the changes of a long commit up to that ordinal
  *   4 row key, or 5 database                 a mark: it travels in a batch, and is never stored
+ *   6 count (4) row key                      a mark for the backup log: it is deleted in a batch, and is never stored
  *
  * An offset counts the bytes that were logged before. The version of a head is that of its commit.
  */
@@ -21,7 +22,15 @@ import { type RowView } from "./row-access.ts";
 import { SPACE_BYTES, SPACE_CHANGES, rowKey, spaceOfRow } from "./rows.ts";
 import type { SessionTransaction } from "./session-rows.ts";
 
-export const Tag = { STATE: 0, RETENTION: 1, HEAD: 2, PART: 3, REPLACED: 4, DROPPED: 5 } as const;
+export const Tag = {
+  STATE: 0,
+  RETENTION: 1,
+  HEAD: 2,
+  PART: 3,
+  REPLACED: 4,
+  DROPPED: 5,
+  UPDATED: 6,
+} as const;
 export const STATE_KEY: Uint8Array = logKey(Tag.STATE);
 export const RETENTION_KEY: Uint8Array = logKey(Tag.RETENTION);
 
@@ -135,6 +144,26 @@ export function spaceEmptiedBy(key: Uint8Array): number | undefined {
 /** Nor that its drops are those of a whole database. */
 export function droppedMark(database: string): Mutation {
   return { type: "delete", key: logKey(Tag.DROPPED, encodeUtf8(database)) };
+}
+
+/**
+ * Marks that an `updateMany` has changed `count` documents, which a batch cannot tell from inserts.
+ * Unlike the other marks, it stays in the batch while the change log is on.
+ *
+ * @param row The key of one of those documents. Its lock keeps other writers from the mark.
+ */
+export function updatedMark(row: Uint8Array, count: number): Mutation {
+  const writer = new ByteWriter({ initialBytes: 4 + row.length });
+  writer.u32be(count);
+  writer.bytes(row);
+  return { type: "delete", key: logKey(Tag.UPDATED, writer.view()) };
+}
+
+/** Reads the key of an `updatedMark`. Returns `undefined` for any other key of this log. */
+export function readUpdatedMark(key: Uint8Array): { count: number; space: number } | undefined {
+  if (key[SPACE_BYTES] !== Tag.UPDATED) return undefined;
+  const reader = new ByteReader(key, SPACE_BYTES + 1);
+  return { count: reader.u32be(), space: reader.u32be() };
 }
 
 export function headRow({ offset, count, staged, bytes, tail }: Omit<Head, "version">): Mutation {

@@ -10,13 +10,14 @@ import { entryOf } from "../../indexes/catalog.ts";
 import { deletedCountOf } from "../../indexes/series/points.ts";
 import { isNewlyAppended } from "../../indexes/series/series-rows.ts";
 import { MOVED_NOW, readListed } from "../../indexes/space-list.ts";
-import { spaceEmptiedBy } from "../../rows/change-log-rows.ts";
+import { readUpdatedMark, spaceEmptiedBy } from "../../rows/change-log-rows.ts";
 import { type RowSource } from "../../rows/row-store.ts";
 import {
   FIRST_SPACE,
   SPACE_BYTES,
   SPACE_CATALOG,
   SPACE_CHANGES,
+  SPACE_EXPIRY,
   SPACE_LIST,
   decodeValueRow,
   keyOfRow,
@@ -26,10 +27,14 @@ import { COUNTER_ROW } from "../../rows/space-counter.ts";
 
 /** A commit that deletes fewer documents or keys than this from one collection is listed only in a series of such commits. */
 const DELETED_MIN = 10;
+/** A commit in which `updateMany` changes fewer documents of a collection is not listed. */
+const UPDATED_MIN = 10;
+/** Queues, leases and migrations delete and update documents in these collections as their normal work. */
+const OWN_PREFIX = "_kvs.";
 
 /** As `DeletionNote` of `@kvs/archive`. The name is `database.collection`, or `database (keys)`. */
 export interface NamedDeletion {
-  readonly kind: "delete" | "series" | "drop" | "replace";
+  readonly kind: "delete" | "series" | "update" | "drop" | "replace";
   readonly name: string;
   readonly count: number;
   readonly beginsIn?: string;
@@ -45,6 +50,8 @@ interface ListRow {
   readonly database: string;
   readonly name: string;
   readonly space: number | undefined;
+  /** Whether it is one of KVS's own collections, of which only a drop or a replacement is listed. */
+  readonly isOwn: boolean;
   /** Whether the batch that writes the row drops the collection or renames it; and whether it gives it another's documents. */
   readonly isGone: boolean;
   readonly hasArrived: boolean;
@@ -54,6 +61,8 @@ interface ListRow {
 interface Findings {
   readonly listed: ListRow[];
   readonly deleted: Map<number, number>;
+  /** How many documents `updateMany` has changed in each space. */
+  readonly updated: Map<number, number>;
   /** The spaces that an `$out` has filled anew in this batch. */
   readonly emptied: number[];
   /** What its puts of watched keys begin. */
@@ -62,10 +71,12 @@ interface Findings {
   hasDropped: boolean;
   /** Whether it takes a new space. A name that is reserved for one is stored as dropped. */
   isReserving?: boolean;
+  /** Whether it removes keys that have expired. */
+  isExpiring?: boolean;
 }
 
 /**
- * Names the drops, replacements and deletions in the batches of a commit stream, for the log of a continuous backup.
+ * Names the drops, replacements, deletions and large updates in the batches of a commit stream, for the log of a continuous backup.
  *
  * @example
  * ```ts
@@ -76,7 +87,10 @@ interface Findings {
 export class DeletionNames {
   readonly #rows: Pick<RowSource, "scan">;
   readonly #reader = new BatchReader();
-  /** An index has no name. Nor has the space of a dropped collection, whose rows are deleted afterwards. */
+  /**
+   * An index has no name. Nor has the space of a dropped collection, whose rows are deleted
+   * afterwards, or that of one of KVS's own collections.
+   */
   readonly #names = new Map<number, string>();
   readonly #spaces = new Map<string, number | undefined>();
   readonly #watched: WatchedKeys | undefined;
@@ -125,14 +139,14 @@ export class DeletionNames {
     if (space === this.#watchedSpace && !isDelete) return notePut(found, this.#watched!, row);
     if (space >= FIRST_SPACE && row.bytes[row.keyFrom + SPACE_BYTES] === 0) {
       const count = this.#names.has(space) ? deletedPoints(row) : 0;
-      if (count > 0) addDeleted((found ??= noFindings()), space, count);
+      if (count > 0) addCount((found ??= noFindings()).deleted, space, count);
     } else if (this.#matters(space, isDelete)) noteRow((found ??= noFindings()), row, space);
     return found;
   }
 
   #matters(space: number, isDelete: boolean): boolean {
     return isDelete
-      ? space === SPACE_CHANGES || this.#mayBeNamed(space)
+      ? space === SPACE_CHANGES || space === SPACE_EXPIRY || this.#mayBeNamed(space)
       : space === SPACE_LIST || space === SPACE_CATALOG;
   }
 
@@ -142,7 +156,8 @@ export class DeletionNames {
   }
 
   async #name(findings: Findings): Promise<NamedDeletion[]> {
-    const { listed, deleted, emptied } = findings;
+    const { listed, deleted, updated, emptied, isExpiring } = findings;
+    if (isExpiring === true) deleted.clear();
     await this.load();
     this.#follow(listed);
     const found: NamedDeletion[] = [];
@@ -152,14 +167,18 @@ export class DeletionNames {
       if (emptied.includes(space)) found.push({ kind: "replace", name, count: 0 });
       else found.push({ kind: count >= DELETED_MIN ? "delete" : "series", name, count });
     }
+    for (const [space, count] of updated) {
+      const name = this.#names.get(space);
+      if (name !== undefined && count >= UPDATED_MIN) found.push({ kind: "update", name, count });
+    }
     return [...findings.begun, ...found, ...lostCollections(findings)];
   }
 
   #follow(rows: readonly ListRow[]): void {
     for (const { name } of rows) this.#names.delete(this.#spaces.get(name) ?? -1);
-    for (const { name, space } of rows) {
+    for (const { name, space, isOwn } of rows) {
       this.#spaces.set(name, space);
-      if (space !== undefined) this.#names.set(space, name);
+      if (space !== undefined && !isOwn) this.#names.set(space, name);
       if (this.#watched !== undefined && name === keysOf(this.#watched.database))
         this.#watchedSpace = space;
     }
@@ -195,11 +214,18 @@ function notePut(
 }
 
 function noFindings(): Findings {
-  return { listed: [], deleted: new Map(), emptied: [], begun: [], hasDropped: false };
+  return {
+    listed: [],
+    deleted: new Map(),
+    updated: new Map(),
+    emptied: [],
+    begun: [],
+    hasDropped: false,
+  };
 }
 
-function addDeleted({ deleted }: Findings, space: number, count: number): void {
-  deleted.set(space, (deleted.get(space) ?? 0) + count);
+function addCount(counts: Map<number, number>, space: number, count: number): void {
+  counts.set(space, (counts.get(space) ?? 0) + count);
 }
 
 /** A time series deletes rows when it packs them, and appends one when it deletes points. */
@@ -211,16 +237,19 @@ function deletedPoints(row: BatchReader): number {
 }
 
 function noteRow(found: Findings, row: BatchReader, space: number): void {
-  if (space >= FIRST_SPACE) return addDeleted(found, space, 1);
+  if (space >= FIRST_SPACE) return addCount(found.deleted, space, 1);
   const key = row.bytes.subarray(row.keyFrom, row.keyTo);
   const value = row.bytes.subarray(row.valueFrom, row.valueTo);
   if (compareBytes(key, COUNTER_ROW) === 0) found.isReserving = true;
+  else if (space === SPACE_EXPIRY) found.isExpiring = true;
   else if (space === SPACE_LIST) found.listed.push(...readListRow(key, value));
   else if (space === SPACE_CATALOG)
     found.hasDropped ||= entryOf({ value, version: MOVED_NOW }).isDropped === true;
   else {
     const emptied = spaceEmptiedBy(key);
     if (emptied !== undefined) found.emptied.push(emptied);
+    const updated = readUpdatedMark(key);
+    if (updated !== undefined) addCount(found.updated, updated.space, updated.count);
   }
 }
 
@@ -232,5 +261,6 @@ function readListRow(key: Uint8Array, value: Uint8Array): ListRow[] {
   const name = kind === "kv" ? keysOf(database) : `${database}.${collection}`;
   const { space, isDropped = false, movedAt } = readListed({ value, version: MOVED_NOW });
   const hasArrived = space !== undefined && movedAt === MOVED_NOW;
-  return [{ database, name, space, isGone: space === undefined || isDropped, hasArrived }];
+  const isOwn = collection.startsWith(OWN_PREFIX);
+  return [{ database, name, space, isOwn, isGone: space === undefined || isDropped, hasArrived }];
 }

@@ -1,3 +1,4 @@
+import { type Clock, sleep } from "@kvs/env/internal";
 import { type HostedDatabase, aggregateRequest, hostedExecutor } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
@@ -38,7 +39,9 @@ test("drops, replacements and deletions are named, and other commits are not", (
     expect(await named(orders.deleteMany({ n: { $lt: 3 } }))).toEqual([
       { kind: "series", name: "shop.orders", count: 3 },
     ]);
-    expect(await named(orders.updateMany({}, { $inc: { n: 100 } }))).toEqual([]);
+    expect(await named(orders.updateMany({}, { $inc: { n: 100 } }))).toEqual([
+      { kind: "update", name: "shop.orders", count: 37 },
+    ]);
     expect(await named(orders.deleteMany({ n: { $lt: 120 } }))).toEqual([
       { kind: "delete", name: "shop.orders", count: 17 },
     ]);
@@ -92,6 +95,7 @@ test("a deletion keeps its name if the collection is dropped before it is descri
 interface Stream {
   readonly db: HostedDatabase;
   readonly names: DeletionNames;
+  readonly clock: Clock;
   /** Describes the commits that some work makes. Earlier ones are left out. */
   readonly named: (work: () => Promise<unknown>) => Promise<string[]>;
 }
@@ -111,7 +115,7 @@ function withStream(body: (stream: Stream) => Promise<void>, watched?: WatchedKe
       for (const { batch } of found.commits) notes.push(...((await names.describe(batch)) ?? []));
       return notes.map(({ kind, name, count }) => `${kind} ${name} ${count}`);
     };
-    await body({ db: engine.database("shop"), names, named });
+    await body({ db: engine.database("shop"), names, named, clock: environment.clock });
   });
 }
 
@@ -137,6 +141,58 @@ test("the deletion of ten keys or points counts by itself, and that of nine as p
       [],
       [],
       ["delete shop.points 10"],
+    ]);
+  }));
+
+test.each([false, true])(
+  "an updateMany of ten documents is named, and smaller updates and inserts are not (change log on: %s)",
+  (isLogging) =>
+    withStream(async ({ db, named }) => {
+      if (isLogging) await db.setChangeRetention({ mode: "on" });
+      const products = db.collection("products");
+      const update = (count: number) => () =>
+        products.updateMany({ n: { $lt: count } }, { $inc: { price: 1 } });
+      await products.insert({ _id: "gone" });
+      await products.delete("gone"); // later inserts no longer have the version 1
+
+      const notes = [
+        await named(() => products.insertMany(Array.from({ length: 515 }, (_, n) => ({ n })))),
+        await named(update(9)),
+        await named(update(10)),
+        await named(update(Infinity)),
+        await named(() => products.updateMany({}, { $max: { price: 0 } })),
+        await named(() =>
+          db.transaction((tx) => tx.collection("products").updateMany({}, { $set: { price: 0 } })),
+        ),
+      ];
+
+      const all = ["update shop.products 515"];
+      expect(notes).toEqual([[], [], ["update shop.products 10"], all, [], all]);
+    }),
+);
+
+test("finished jobs and expired keys are not named, but the drop of a queue's collection is", () =>
+  withStream(async ({ db, named, clock }) => {
+    const many = Array.from({ length: 20 }, (_, n) => n);
+    await db.queue("mail").addMany(many.map((data) => ({ data })));
+    const finishJobs = async (): Promise<void> => {
+      const done = Promise.withResolvers<void>();
+      let count = 0;
+      const worker = db.queue("mail").work({ concurrency: 20 }, () => {
+        if (++count === many.length) done.resolve();
+      });
+      await done.promise;
+      await worker.close();
+    };
+    const expireKeys = async (): Promise<void> => {
+      await db.kv.batch(many.map((key) => ({ type: "put", key, value: 1, ttlMs: 10 })));
+      await sleep(clock, 5000);
+    };
+
+    expect(await named(finishJobs)).toEqual([]);
+    expect(await named(expireKeys)).toEqual([]);
+    expect(await named(() => db.collection("_kvs.queue.mail").drop())).toEqual([
+      "drop shop._kvs.queue.mail 0",
     ]);
   }));
 
