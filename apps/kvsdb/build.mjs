@@ -1,6 +1,7 @@
 /**
  * `node build.mjs [FOLDER]` builds the package `kvsdb` into `dist`, or into `FOLDER/dist`, from the sources of this checkout:
  *
+ *     dist/entries/                       what the manifest names; these committed files forward to the next ones
  *     dist/index.js, level.js, keyv.js    what a program imports; `.cjs` beside them for `require`
  *     dist/wal.js, pager.js …             the layers, likewise
  *     dist/raft-testing.js                `kvsdb/raft/testing`, the only entry that loads the simulator
@@ -37,6 +38,7 @@ import {
 import { buildConsole } from "../../packages/console/build.mjs";
 import { checkChunk, importsByChunk, withChunkLoader, withPlainBody } from "./chunks.mjs";
 import { writeDeclarations } from "./declarations.mjs";
+import { writeEntries } from "./entries.mjs";
 
 /** What users import, by the name of its file. */
 const ENTRIES = [
@@ -72,6 +74,7 @@ const here = join(root, "apps", "kvsdb");
 const dist = resolve(process.argv[2] ?? root, "dist");
 
 rmSync(dist, { recursive: true, force: true });
+writeEntries(root, dist); // at once, so that a failed build leaves the committed files in place
 const bundled = [...(await bundle()), ...(await bundleServer())];
 bundled.push(...(await buildConsole(join(dist, "console"), bundleOptions.plugins)));
 cpSync(join(here, "programs"), dist, { recursive: true });

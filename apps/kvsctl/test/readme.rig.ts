@@ -3,7 +3,7 @@ import { test } from "vitest";
 import { ROOT } from "./page-shells.ts";
 import { followReadme } from "./readme-reader.ts";
 
-/** npm clones and builds the last commit three times, with libraries from the registry. */
+/** npm clones and builds the last commit, with libraries from the registry. */
 const TIMEOUT_MS = 1_200_000;
 
 test(

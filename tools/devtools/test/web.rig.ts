@@ -130,7 +130,9 @@ function call(page: Page, method: string, argument: unknown): Promise<unknown> {
 test("Vite takes the web client for kvsdb, and nothing else of the package", async () => {
   const files = await readdir(project.path("web/dist/assets"));
   // tools/conformance/test/web.slow.test.ts limits the size of the client itself.
-  const client = createRequire(project.path("web/package.json")).resolve("kvsdb/web");
+  const client = createRequire(project.path("web/package.json"))
+    .resolve("kvsdb/web")
+    .replace(/entries.web\.js$/, "web.js");
   const bytesMax = gzipSync(await readFile(client)).length + APPLICATION_BYTES;
 
   expect(files.map((file) => file.split("-")[0]!).toSorted()).toEqual(["index", "worker"]);

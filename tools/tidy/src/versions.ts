@@ -7,6 +7,7 @@ const LEADING_MANIFEST = "packages/env/package.json";
 
 /** Each file, with a pattern for the text before each of its version numbers. */
 const PLACES: Readonly<Record<string, RegExp>> = {
+  "README.md": /kvsdb-/,
   "package.json": /^ {2}"version": "/,
   "apps/operator/package.json": /^ {2}"version": "/,
   "apps/operator/Dockerfile": /kvs-operator:/,

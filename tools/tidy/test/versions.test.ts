@@ -4,6 +4,7 @@ import { shown, treeOf } from "./tree.ts";
 
 const FILES = {
   "packages/env/package.json": '{"version":"0.3.0"}',
+  "README.md": "npm install ./kvsdb-0.3.0.tgz",
   "package.json": '{\n  "version": "0.3.0",\n  "devDependencies": { "ws": "8.23.0" }\n}',
   "apps/operator/package.json": '{\n  "version": "0.3.0"\n}',
   "apps/operator/Dockerfile": "# -t kvs-operator:0.3.0",
