@@ -153,6 +153,26 @@ test("the change log has the previous value of each transaction in a chain", () 
     expect(rounds).toBeLessThan(6);
   }));
 
+test("a callback's pipeline gets the documents of an undecided commit in their order", () =>
+  withFarNodes(async ({ db, sleep }) => {
+    await db.collection<{ _id: number }>("numbers").insertMany([2, 4, 6].map((_id) => ({ _id })));
+    const writer = await db.begin();
+    await writer.put("total", 1);
+    await writer.collection<{ _id: number }>("numbers").insertMany([{ _id: 1 }, { _id: 5 }]);
+    let isDurable = false;
+
+    const found = await db.transaction(async (tx) => {
+      await tx.savepoint();
+      void writer.commit().then(() => (isDurable = true));
+      await sleep(5);
+      await tx.getForUpdate("total");
+      const pipeline = [{ $group: { _id: null, ids: { $push: "$_id" } } }];
+      return { groups: await tx.collection("numbers").aggregate(pipeline).toArray(), isDurable };
+    });
+
+    expect(found).toEqual({ groups: [{ _id: null, ids: [1, 2, 4, 5, 6] }], isDurable: false });
+  }));
+
 /**
  * Commits `total: "lost"` and `n: -1` on a leader that is cut off, while `reader` is open.
  * The reader must call `untilProposed` before it reads.

@@ -6,6 +6,7 @@ import { type Entry, type EntryBatch, batchOf } from "../trees/entry-batch.ts";
 import type { KeyInterval } from "../trees/short-scan.ts";
 import type { Snapshot } from "../trees/snapshots.ts";
 import type { ReadOptions, ScanOptions, VersionedValue } from "../trees/store-reads.ts";
+import { LONG_BYTES } from "../trees/value-memory.ts";
 import type { TransactionSource } from "./transaction-context.ts";
 import { boundsOf, scanTransactionBatches } from "./transaction-scan.ts";
 
@@ -74,7 +75,8 @@ export class FollowingSource implements TransactionSource {
 
   /**
    * Scans the store only between the proposed rows. A caller that counts or consumes rows in their
-   * pages must not meet a row that a proposed one replaces, and must get all rows in order.
+   * pages must not meet a row that a proposed one replaces. Its test gets the proposed rows too, or
+   * it would consume later rows while an earlier one is still on its way to the caller.
    */
   async *#scanAround(rows: Rows, options: ScanOptions): Batches {
     const isReverse = options.reverse === true;
@@ -87,7 +89,10 @@ export class FollowingSource implements TransactionSource {
         limit -= batch.count;
         yield batch;
       }
-      if (value !== undefined && limit-- > 0) yield batchOf([{ key, value, version }]);
+      if (value !== undefined && limit > 0 && isKept(options, key, value)) {
+        limit--;
+        yield batchOf([{ key, value, version }]);
+      }
       if (limit <= 0) return;
       rest = after(rest, key);
     }
@@ -110,6 +115,12 @@ export class FollowingSource implements TransactionSource {
     const lacking = rows.filter(([, { version }]) => version > this.publishedTs);
     return lacking.length === 0 ? undefined : new Map(lacking);
   }
+}
+
+/** Applies a scan's test to a proposed row. As in the store, the test gets an empty range for a long value. */
+function isKept({ keeps, consumer }: ScanOptions, key: Uint8Array, value: Uint8Array): boolean {
+  const to = value.length > LONG_BYTES ? 0 : value.length;
+  return consumer?.keeps(value, 0, to, () => key) ?? keeps?.(value, 0, to) ?? true;
 }
 
 /** The part of a range before one of its keys. */

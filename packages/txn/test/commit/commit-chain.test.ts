@@ -124,14 +124,16 @@ test.each<[string, TransactionScan, string[]]>([
     const tx = follower("from-start");
     const tested: string[] = [];
     const consumer: TransactionScan["consumer"] = {
-      keeps: (_bytes, _from, _to, keyOf) => tested.push(text(keyOf())) > 0,
+      keeps: (value, from, to, keyOf) =>
+        tested.push(`${text(keyOf())}=${text(value.subarray(from, to))}`) > 0,
       isFull: () => false,
     };
     const bounds = { ...range, gte: bytes("a"), lte: bytes("e") };
 
     expect(await rowsOf(tx, bounds)).toEqual(expected);
     expect(await rowsOf(tx, { ...bounds, consumer })).toEqual(expected);
-    expect(tested.filter((key) => key === "a" || key === "c")).toEqual([]);
+    expect(tested.slice(0, expected.length)).toEqual(expected);
+    expect(tested.filter((row) => row === "a=old" || row === "c=old")).toEqual([]);
     expect(tx.readFirst({ gte: bytes("a"), lt: bytes("b") }, 1)).toBeUndefined();
     held[0]!.publish();
     await tx.commit();
