@@ -1,4 +1,5 @@
-import { type Transaction } from "@kvs/protocol";
+import { KvsError } from "@kvs/env";
+import { type Job as QueueJob, type Transaction } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { type ConnectedDatabase } from "../src/connect-with.ts";
 import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
@@ -220,6 +221,43 @@ test.each(["returns", "throws", "rolls back and throws", "writes", "prepares"] a
       expect(outcome).toBe("0");
     }),
 );
+
+test("a worker keeps its job if a failover takes back the job's removal", () =>
+  withFarNodes(async ({ db, isolateLeader, sleep }) => {
+    const queue = db.queue("mail");
+    await queue.add("hello");
+    const started = Promise.withResolvers<QueueJob<unknown>>();
+    const ended = Promise.withResolvers<void>();
+    await using _worker = queue.work((job) => (started.resolve(job), ended.promise));
+    const job = await started.promise;
+    const remover = await db.begin();
+    await remover.collection("_kvs.queue.mail").delete(job.key);
+
+    const finished = job.finish(async () => "finished").finally(ended.resolve);
+    await sleep(4 * ROUND_MS); // it waits for the remover's lock
+    await isolateLeader();
+    remover.commit().catch(() => undefined);
+
+    expect(await finished).toBe("finished");
+  }));
+
+test("a holder keeps its lease if a failover takes back the takeover that its retry has read", () =>
+  withFarNodes(async ({ db, isolateLeader, sleep }) => {
+    await using lease = await db.lease("cron", { ttlMs: 60_000 });
+    const taker = await db.begin();
+    await taker.collection("_kvs.leases").update("holder/cron", { $set: { holder: "other" } });
+    let runCount = 0;
+
+    await lease.transaction(async () => {
+      if (++runCount > 1) return;
+      // The retry's begin takes one round. The takeover is proposed just before that ends.
+      void sleep(ROUND_MS - 2).then(() => taker.commit().catch(() => undefined));
+      void sleep(ROUND_MS + 8).then(isolateLeader);
+      throw new KvsError("TXN_CONFLICT", "again", { outcome: "none", retryable: true });
+    });
+
+    expect(lease.signal.aborted).toBe(false);
+  }));
 
 test("a callback whose leader dies after an undecided read runs again in place of throwing", () =>
   withFarNodes(async ({ db, leader, isolateLeader, kill, sleep }) => {

@@ -30,7 +30,7 @@ import { type RetryOptions, checkRetryOptions } from "../../data/transaction-opt
 import type { Executor } from "../../executors/executor.ts";
 import { type Collection, ExecutorCollection } from "../collections/collection.ts";
 import type { Database } from "../database.ts";
-import type { Transaction } from "../transactions/transaction.ts";
+import type { ExecutorTransaction, Transaction } from "../transactions/transaction.ts";
 
 /** The platform's `AbortSignal` type, or `CancelSignal` if the program does not declare it. */
 export type PlatformSignal = typeof globalThis extends { AbortSignal: { prototype: infer Signal } }
@@ -154,6 +154,16 @@ export interface Fence {
   read(tx: Transaction): Promise<unknown>;
   /** The first step of each attempt. @throws {KvsError} `LEASE_LOST`. */
   enter(tx: Transaction): Promise<void>;
+}
+
+/**
+ * Ends a transaction that has read a takeover, and waits until the takeover is durable. Call it
+ * before the holder gives up, because a failover may still undo what a callback has read.
+ *
+ * @throws {KvsError} A retryable error if the takeover may be lost.
+ */
+export async function confirmLoss(tx: Transaction): Promise<void> {
+  await (tx as Partial<ExecutorTransaction>).rollBackAndConfirm?.();
 }
 
 /**

@@ -36,6 +36,7 @@ import {
   type StoredHeartbeat,
   checkedTtlMs,
   collectionUntil,
+  confirmLoss,
   heartbeatMs,
   isOutage,
   newController,
@@ -343,7 +344,10 @@ export class HeldLease implements Lease {
 
   /** Makes a serializable transaction conflict with a takeover. @throws {KvsError} `LEASE_LOST`. */
   readonly enter = async (tx: Transaction): Promise<void> => {
-    if ((await this.#read(tx))?.holder !== this.holder) void this.#end("was taken over");
+    if ((await this.#read(tx))?.holder !== this.holder) {
+      await confirmLoss(tx);
+      void this.#end("was taken over");
+    }
     throwIfCanceled(this.signal);
   };
 

@@ -14,6 +14,7 @@ import { TIMEOUT_MS_MAX } from "../../requests/queue-requests.ts";
 import {
   type HolderContext,
   type PlatformSignal,
+  confirmLoss,
   newController,
   runFenced,
 } from "../leases/holding.ts";
@@ -193,8 +194,11 @@ export class ClaimedJob implements Claim {
     // The job is removed first, so that the body can add its key again.
     const enter = async (tx: Transaction): Promise<void> => {
       const { deletedCount } = await tx.collection(collection).deleteOne(own);
-      this.#isRemoved = deletedCount === 0;
-      if (this.#isRemoved) this.lose("the job was taken over or removed");
+      if (deletedCount === 0) {
+        await confirmLoss(tx);
+        this.#isRemoved = true;
+        this.lose("the job was taken over or removed");
+      }
       throwIfCanceled(signal);
     };
     const finishing = runFenced(
