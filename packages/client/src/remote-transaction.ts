@@ -262,9 +262,10 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     confirmsReads = false,
   ): Promise<undefined> {
     if (this.isOpen) {
+      const mayHaveRead = this.#unconfirmed?.hasCallers ?? true;
       const ended = Promise.resolve(sendRequest(path, request));
       this.#end("has ended");
-      this.#noteRollback(ended);
+      this.#noteRollback(ended, mayHaveRead);
       // If the request is lost, the server rolls the idle transaction back.
       await ended.catch(() => undefined);
     }
@@ -276,10 +277,10 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     });
   }
 
-  /** Until the begin is confirmed, no caller has seen a response. */
-  #noteRollback(response: Promise<unknown>): void {
+  /** @param mayHaveRead Whether a caller has seen a response of this begin, or will see one. */
+  #noteRollback(response: Promise<unknown>, mayHaveRead: boolean): void {
     response.catch(() => undefined);
-    if (this.#followsCommits && this.#unconfirmed === undefined) this.#confirmation ??= response;
+    if (this.#followsCommits && mayHaveRead) this.#confirmation ??= response;
   }
 
   async #commit(span: Span | undefined, afterWrites = 0): Promise<number> {
@@ -417,7 +418,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
 
   /** Sends a rollback without waiting for its response. */
   #sendRollback(): void {
-    this.#noteRollback(this.#requestRollback());
+    this.#noteRollback(this.#requestRollback(), this.#unconfirmed === undefined);
   }
 
   /** If this fails, the connection is lost or closing, and the transaction ends with it. */
