@@ -7,6 +7,7 @@ const SHOWN_CHARACTERS_MAX = 40;
  */
 export function describeValue(value: unknown): string {
   if (typeof value === "string") return quote(value);
+  if (typeof value === "bigint") return `the bigint ${value}n`;
   if (typeof value === "function" || typeof value === "symbol") return `a ${typeof value}`;
   return typeof value === "object" && value !== null ? describeObject(value) : String(value);
 }

@@ -6,7 +6,7 @@ test.each([
   [null, "null"],
   [5, "5"],
   [Number.NaN, "NaN"],
-  [7n, "7"],
+  [7n, "the bigint 7n"],
   [true, "true"],
   ["5", '"5"'],
   ["x".repeat(50), `"${"x".repeat(40)}…"`],
