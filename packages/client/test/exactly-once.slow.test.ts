@@ -26,6 +26,7 @@ class Callers {
       this.#repeat("insert", () => this.#insert()),
       this.#repeat("transaction", () => this.#increment()),
       this.#repeat("modify", () => this.#modify().then(() => this.#merge())),
+      this.#repeat("increment", () => this.#incrementKey()),
       this.#repeat("delete", () => this.#putAndDelete()),
     ];
     await disturb();
@@ -39,6 +40,7 @@ class Callers {
   #increments = 0;
   #modified = 0;
   #merged = 0;
+  #sum = 0;
 
   async #chain(at: number): Promise<void> {
     const key = `chain ${at}`;
@@ -57,6 +59,16 @@ class Callers {
       await tx.put("count", ((await tx.getForUpdate<number>("count")) ?? 0) + 1);
     });
     this.#increments++;
+  }
+
+  async #incrementKey(): Promise<void> {
+    const sum = await this.#db.kv.increment("sum");
+    if (sum !== ++this.#sum) throw new Error(`the sum is ${sum}, not ${this.#sum}`);
+    const { version } = (await this.#db.kv.getEntry("sum"))!;
+    await this.#db.kv.batch([
+      { type: "check", key: "sum", ifVersion: version },
+      { type: "put", key: ["sum", sum], value: sum, ifVersion: 0 },
+    ]);
   }
 
   async #merge(): Promise<void> {

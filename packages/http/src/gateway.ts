@@ -227,6 +227,8 @@ class Gateway implements HttpGateway {
   }
 }
 
+const SHOWING_REQUESTS: ReadonlySet<string> = new Set(["modify", "getForUpdate", "increment"]);
+
 /**
  * A request that has waited for a lock shows what the lock's holder has committed, in its answer or in an error such as
  * `DUPLICATE_KEY`. The guards check its rights again, but they do not notice that a token was logged out, or that a credential
@@ -245,7 +247,7 @@ function whileLoggedIn(
   return replying.then(
     (reply) => {
       // The answers of other writes show no data, and their callers need to know that they took effect.
-      if (requests.includes("modify") || requests.includes("getForUpdate"))
+      if (requests.some((type) => SHOWING_REQUESTS.has(type)))
         requireLogin(isWrite ? "unknown" : "none");
       return reply;
     },
@@ -351,7 +353,7 @@ async function forward(
 /** Lets an allowed page read the headers of an answer. */
 function exposed(request: HttpRequest, response: HttpResponse): HttpResponse {
   if (!request.headers.has("origin")) return response;
-  const names = "ETag, Location, Retry-After";
+  const names = "ETag, Kvs-Expires-At-Ms, Location, Retry-After";
   return {
     ...response,
     headers: new Map(response.headers).set("access-control-expose-headers", names),

@@ -8,6 +8,8 @@ import { WITH_ROOT, startWorld } from "./world.ts";
 const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   fetch: "fetchEnvelope gives the same document with its version",
   watchAll: "it gives MongoDB's events, to MongoDB's drivers",
+  getMany: "a transaction reads several keys from one snapshot",
+  watchKeys: "the changes of a database include those of its keys",
   replaceIndex: "it serves updateSearchIndex of MongoDB's port",
   claimJobs: "a worker of the client library sends it",
   awaitJobs: "a worker of the client library sends it",

@@ -55,6 +55,39 @@ describe("keys", () => {
     ]);
   });
 
+  test("POST increments a key, once for each idempotency key", async () => {
+    const once = { "idempotency-key": "increment-once" };
+
+    const first = await ask(`POST ${KEYS}/hits`, { increment: 5 }, once);
+    const repeated = await ask(`POST ${KEYS}/hits`, { increment: 5 }, once);
+
+    expect([first.body, repeated.body]).toEqual([{ value: 5 }, { value: 5 }]);
+    expect(await read(`POST ${KEYS}/hits`, { increment: -7 })).toEqual({ value: -2 });
+    expect(await outcome(`POST ${KEYS}/hits`, { dark: true })).toBe("400 HTTP_BAD_REQUEST");
+    await ask(`PUT ${KEYS}/hits`, [1]);
+    expect(await outcome(`POST ${KEYS}/hits`, { increment: 1 })).toBe("400 UPDATE_WRONG_TYPE");
+  });
+
+  test("an expiry is shown in a header, kept by keepTtl, and changed by PATCH", async () => {
+    const expiry = async () => (await ask(`GET ${KEYS}/e`)).headers["kvs-expires-at-ms"];
+    expect(await outcome(`PATCH ${KEYS}/e`, { ttlMs: 1 })).toBe("404 HTTP_NOT_FOUND");
+    await ask(`POST ${KEYS}/e`, { increment: 1, ttlMs: 600_000 });
+    const first = await expiry();
+    const etag = { "if-match": (await ask(`GET ${KEYS}/e`)).headers["etag"] as string };
+
+    expect(await outcome(`PUT ${KEYS}/e?keepTtl`, 2, etag)).toBe("200");
+    expect(await expiry()).toBe(first);
+    expect(await outcome(`PUT ${KEYS}/e?keepTtl`, 3, etag)).toBe("412 VERSION_MISMATCH");
+    expect(await outcome(`PATCH ${KEYS}/e`, { ttlMs: 1 }, etag)).toBe("412 VERSION_MISMATCH");
+    expect(await outcome(`POST ${KEYS}`, [{ type: "check", key: "e", ifVersion: 0 }])).toBe(
+      "412 VERSION_MISMATCH",
+    );
+    expect(await outcome(`PATCH ${KEYS}/e`, { ttlMs: 6_000_000 })).toBe("204");
+    expect(Number(await expiry())).toBeGreaterThan(Number(first));
+    expect(await outcome(`PATCH ${KEYS}/e`, { ttlMs: null })).toBe("204");
+    expect([await expiry(), await read(`GET ${KEYS}/e`)]).toEqual([undefined, 2]);
+  });
+
   test("a range comes in pages, and each cursor works once", async () => {
     await ask(
       `POST ${KEYS}`,

@@ -218,6 +218,7 @@ export {
 } from "./wire/join-messages.ts";
 export { type Freshness, type NumberedWrite, type RetryableWrite } from "./data/numbered-write.ts";
 export {
+  type IncrementOptions,
   type KeyEntry,
   type KeyOperation,
   type KeyRangeOptions,
@@ -227,6 +228,7 @@ export {
   type ValueEntry,
   type VersionCondition,
 } from "./api/key-value.ts";
+export type { KeyChange, KeyWatchOptions } from "./api/key-feed.ts";
 export { PROTOCOL_VERSION } from "./base/limits.ts";
 export { RawView } from "./api/raw-view.ts";
 export { type LeaderHint } from "./wire/not-leader.ts";
@@ -375,7 +377,7 @@ export type {
 export type { Job, JobHandler } from "./api/queues/queue-job.ts";
 export type { QueueWorker, WorkOptions, WorkerCloseOptions } from "./api/queues/queue-worker.ts";
 export { type ClaimAnswer, type JobResult } from "./requests/queue-requests.ts";
-export type { Lease, LeaseOptions } from "./api/leases/lease.ts";
+export type { Lease, LeaseHolder, LeaseOptions } from "./api/leases/lease.ts";
 export type { LiveCursors, LiveLoop, LiveResults } from "./api/live/live-loop.ts";
 export { type LiveChange, type LiveOptions, type LiveResult } from "./api/live/live-query.ts";
 export {

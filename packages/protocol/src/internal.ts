@@ -124,8 +124,10 @@ export {
   type StreamOptions,
   type WatchQuery,
   checkedRetention,
+  isWatch,
   readChanges,
 } from "./requests/change-requests.ts";
+export { type ConditionalOperation, integerIn } from "./requests/key-requests.ts";
 export { takeFullBackup } from "./requests/cluster-requests.ts";
 export { INDEX_SYNTAX, vectorPartNames } from "./requests/index-options.ts";
 export {

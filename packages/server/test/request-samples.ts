@@ -53,6 +53,11 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     ],
   },
   scan: { "": [{ range }] },
+  getMany: { "": [{ keys: [key] }] },
+  increment: { "": [{ key, amount: -2 }, 5] },
+  expire: { "": [{ key, ttlMs: 1000 }, true] },
+  batchIf: { "": [{ operations: [{ type: "put", key, value: encoded, ifVersion: 4 }] }, 5] },
+  watchKeys: { "": [{ range, afterVersion: undefined, ...watch }, changes] },
   insert: {
     "": [{ collection, documents: [encoded] }, ["x"]],
     "at a place of the insertion order": [

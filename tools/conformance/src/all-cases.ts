@@ -12,6 +12,7 @@ import { HISTORY_CASES } from "./cases/history-cases.ts";
 import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
+import { KEY_UPDATE_CASES } from "./cases/key-update-cases.ts";
 import { KIND_CASES } from "./cases/kind-cases.ts";
 import { LEASE_CASES } from "./cases/lease-cases.ts";
 import { LIVE_CASES } from "./cases/live-cases.ts";
@@ -42,6 +43,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   // A verification reads the data of all earlier cases, and needs the node that a cluster loses halfway.
   ...VERIFY_CASES,
   ...KEY_CASES,
+  ...KEY_UPDATE_CASES,
   ...SCAN_CASES,
   ...VALUE_CASES,
   ...COLLECTION_CASES,

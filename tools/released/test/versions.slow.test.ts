@@ -58,6 +58,7 @@ describe.skipIf(missingCommit !== undefined)(missingCommit ?? "beside programs o
 
   testHandshakes();
   testClientsAndData();
+  testNewKeyCalls();
   testClusters();
   testReadReplicas();
   testSharedApplication();
@@ -65,6 +66,34 @@ describe.skipIf(missingCommit !== undefined)(missingCommit ?? "beside programs o
   test("a released client commits through a full connection, and its burst keeps its order", () =>
     commitBehindBurst(folder, connectReleased));
 });
+
+function testNewKeyCalls(): void {
+  test("a released server refuses the new key-value calls, and goes on serving the old ones", async () => {
+    const server = await ServerProcess.start({ dataDir: folder, program: releasedServer });
+    onTestFinished(() => endAll([server]));
+    await using database = await connect(server.url, { timeoutMs: PATIENCE_MS });
+    const { kv } = database;
+    const { version } = await kv.put("a", 1, { ttlMs: 600_000 });
+
+    for (const call of [
+      () => kv.increment("a"),
+      () => kv.expire("a", null),
+      () => kv.getMany(["a"]),
+      () => kv.put("a", 2, { keepTtl: true }),
+      () => kv.batch([{ type: "delete", key: "a", ifVersion: 0 }]),
+      () => kv.watch({ key: "a" }).token(),
+      () => database.transaction(async (tx) => tx.atCommit.increment("a")),
+      async () => (await kv.getEntry("a"))?.expiresAtMs,
+    ])
+      await expect(call()).rejects.toMatchObject({
+        code: "PROTOCOL_UNKNOWN_CODE",
+        outcome: "none",
+      });
+
+    await kv.put("b", 1);
+    expect(await kv.getEntry("a")).toEqual({ value: 1, version });
+  });
+}
 
 function testReadReplicas(): void {
   test("a released client works with a cluster that has a read replica, also through that replica", async () => {

@@ -3,7 +3,7 @@ import { type KeyOperation, type RawEntry, TTL_MS_MAX, keyBounds } from "@kvs/pr
 import type { Call } from "../call.ts";
 import { PAGE_SIZE, pageOf } from "../cursors.ts";
 import { badRequest, notFound } from "../errors.ts";
-import { Data, NO_CONTENT, type Reply, committed } from "../reply.ts";
+import { Data, NO_CONTENT, type Reply, committed, json } from "../reply.ts";
 import { DATABASE, type Route } from "../route.ts";
 import {
   COUNT,
@@ -39,13 +39,18 @@ const TTL: Schema = {
   maximum: TTL_MS_MAX,
   description: "Milliseconds until the value expires.",
 };
+const KEEP_TTL: Schema = described(
+  FLAG,
+  "Keeps the expiry of the existing value, so that ttlMs applies only to a new key.",
+);
+const INTEGER: Schema = { type: "integer" };
 const BOUNDS = ["prefix", "gt", "gte", "lt", "lte"] as const;
 
 export const KEY_ROUTES: readonly Route[] = [
   {
     name: "getKey",
     at: `GET ${DATABASE}/keys/{key}`,
-    summary: "Reads the value of a key.",
+    summary: "Reads the value of a key. If it expires, the header Kvs-Expires-At-Ms tells when.",
     requests: ["get", "getForUpdate"],
     query: { ...TYPE, forUpdate: described(FLAG, "Locks the key. Requires a transaction.") },
     answers: { 200: VALUE, 304: undefined },
@@ -66,8 +71,8 @@ export const KEY_ROUTES: readonly Route[] = [
     name: "putKey",
     at: `PUT ${DATABASE}/keys/{key}`,
     summary: "Stores the request body as the value of a key.",
-    requests: ["put"],
-    query: { ...TYPE, ttlMs: TTL },
+    requests: ["put", "batchIf"],
+    query: { ...TYPE, ttlMs: TTL, keepTtl: KEEP_TTL },
     body: VALUE,
     answers: { 200: COMMITTED },
     hasVersion: true,
@@ -77,9 +82,48 @@ export const KEY_ROUTES: readonly Route[] = [
         throw badRequest("If-Match must be an ETag, not *, when putting a key");
       const { ifVersion } = keyCondition(call);
       const ttlMs = query["ttlMs"] as number | undefined;
-      return committed(
-        await call.execute({ type: "put", key: keyOf(call), value, ifVersion, ttlMs }, {}),
-      );
+      const put = { type: "put", key: keyOf(call), value, ifVersion, ttlMs } as const;
+      if (query["keepTtl"] !== true) return committed(await call.execute(put, {}));
+      const operations = [{ ...put, keepTtl: true }];
+      return committed(await call.execute({ type: "batchIf", operations }, {}));
+    },
+  },
+  {
+    name: "incrementKey",
+    at: `POST ${DATABASE}/keys/{key}`,
+    summary: "Adds an integer to the value of a key atomically. A missing key counts as 0.",
+    requests: ["increment"],
+    query: TYPE,
+    body: input(
+      { increment: described(INTEGER, "The amount to add, which may be negative.") },
+      { ttlMs: described(TTL, "Milliseconds until the key expires, if this request creates it.") },
+    ),
+    answers: { 200: output({ value: described(INTEGER, "The new value.") }) },
+    async run(call) {
+      const { increment: amount, ttlMs } = call.body<{ increment: number; ttlMs?: number }>();
+      const request = { type: "increment", key: keyOf(call), amount, ttlMs } as const;
+      return json({ value: await call.execute(request, {}) });
+    },
+  },
+  {
+    name: "expireKey",
+    at: `PATCH ${DATABASE}/keys/{key}`,
+    summary: "Sets or removes the expiry of a key.",
+    requests: ["expire"],
+    query: TYPE,
+    body: input({
+      ttlMs: {
+        ...described(TTL, "Milliseconds until the value expires, or null if it never should."),
+        type: ["integer", "null"],
+      },
+    }),
+    answers: { 204: undefined },
+    hasVersion: true,
+    async run(call) {
+      const ttlMs = call.body<{ ttlMs: number | null }>().ttlMs ?? undefined;
+      const request = { type: "expire", key: keyOf(call), ttlMs, ...keyCondition(call) } as const;
+      if (await call.execute(request, {})) return NO_CONTENT;
+      throw notFound("key");
     },
   },
   {
@@ -137,9 +181,19 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     name: "batchKeys",
     at: `POST ${DATABASE}/keys`,
-    summary: "Puts and removes several keys atomically.",
-    requests: ["batch"],
-    body: listOf(input({ type: choice("put", "delete"), key: KEY }, { value: VALUE, ttlMs: TTL })),
+    summary: "Puts, removes and checks several keys atomically.",
+    requests: ["batch", "batchIf"],
+    body: listOf(
+      input(
+        { type: choice("put", "delete", "check"), key: KEY },
+        {
+          value: VALUE,
+          ttlMs: TTL,
+          keepTtl: KEEP_TTL,
+          ifVersion: described(COUNT, "The version that the key must have; 0 for a missing key."),
+        },
+      ),
+    ),
     answers: { 200: COMMITTED },
     async run(call) {
       const operations = call.body<KeyOperation[]>().map((operation, at) => {
@@ -159,7 +213,10 @@ function keyOf(call: Call): Key {
 
 function valueReply(call: Call, entry: RawEntry | undefined): Reply {
   if (entry === undefined) throw notFound("key");
-  return { ...call.stored(entry.value), version: entry.version };
+  const { value, version, expiresAtMs = 0 } = entry;
+  const reply = { ...call.stored(value), version };
+  if (expiresAtMs === 0) return reply;
+  return { ...reply, headers: { "kvs-expires-at-ms": String(expiresAtMs) } };
 }
 
 function keyCondition(call: Call): { readonly ifVersion?: number } {

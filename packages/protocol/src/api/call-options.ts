@@ -1,12 +1,19 @@
 /** The options that the calls of keys and collections take. Those of the writes of documents are in write-options.ts. */
-import { describeGiven } from "../base/arguments.ts";
+import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
+import { TTL_MS_MAX } from "../base/limits.ts";
 import type {
   AggregateOptions,
   CollectionOptions,
   DocumentCondition,
   UpdateOptions,
 } from "./collections/collection.ts";
-import type { KeyOperation, KeyRangeOptions, PutOptions, VersionCondition } from "./key-value.ts";
+import type {
+  IncrementOptions,
+  KeyOperation,
+  KeyRangeOptions,
+  PutOptions,
+  VersionCondition,
+} from "./key-value.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import type { ValidationOptions } from "../requests/schema-rules.ts";
 import { KnownOptions, type OptionNames } from "../base/known-options.ts";
@@ -32,8 +39,18 @@ export const IF_VERSION: OptionNames<VersionCondition> = {
 
 export const PUT_OPTIONS: KnownOptions<PutOptions> = new KnownOptions("put", {
   ttlMs: true,
+  keepTtl: true,
   ...IF_VERSION,
 });
+
+export const INCREMENT_OPTIONS: KnownOptions<IncrementOptions> = new KnownOptions("increment", {
+  ttlMs: true,
+});
+
+export const EXPIRE_OPTIONS: KnownOptions<VersionCondition> = new KnownOptions(
+  "expire",
+  IF_VERSION,
+);
 
 export const DELETE_OPTIONS: KnownOptions<VersionCondition & DocumentCondition> = new KnownOptions(
   "delete",
@@ -76,13 +93,26 @@ export const COLLECTION_OPTIONS: KnownOptions<CollectionOptions<object>> = new K
 
 const PUT_OPERATION: KnownOptions<KeyOperation & { type: "put" }> = new KnownOptions(
   "a put in a batch",
-  { type: true, key: true, value: true, ttlMs: true },
+  { type: true, key: true, value: true, ttlMs: true, keepTtl: true, ...IF_VERSION },
 );
 
 const DELETE_OPERATION: KnownOptions<KeyOperation & { type: "delete" }> = new KnownOptions(
   "a delete in a batch",
-  { type: true, key: true },
+  { type: true, key: true, ...IF_VERSION },
 );
+
+const CHECK_OPERATION: KnownOptions<KeyOperation & { type: "check" }> = new KnownOptions(
+  "a check in a batch",
+  { type: true, key: true, ifVersion: true },
+);
+
+/** Checks the values of the options of a put. @throws {KvsError} `BAD_OPTION`. */
+export function checkPutOptions({ ifVersion, ttlMs, keepTtl }: PutOptions): void {
+  checkInteger("ifVersion", ifVersion, 0);
+  checkInteger("ttlMs", ttlMs, 1, TTL_MS_MAX);
+  if (keepTtl === undefined || typeof keepTtl === "boolean") return;
+  throw badArgument("keepTtl", `"keepTtl" must be a boolean, but got ${describeGiven(keepTtl)}`);
+}
 
 /**
  * Checks the shape of one operation of a batch; the encoders check its key and value.
@@ -99,9 +129,15 @@ export function checkOperation(operation: KeyOperation): void {
   const { type } = operation as { readonly type?: unknown };
   if (type === "put") PUT_OPERATION.read(operation as KeyOperation & { type: "put" });
   else if (type === "delete") DELETE_OPERATION.read(operation as KeyOperation & { type: "delete" });
+  else if (type === "check") CHECK_OPERATION.read(operation as KeyOperation & { type: "check" });
   else {
     const shown = JSON.stringify(type) ?? typeof type;
-    const message = `the type of a batch operation must be "put" or "delete", but got ${shown.slice(0, 40)}`;
+    const message = `the type of a batch operation must be "put", "delete" or "check", but got ${shown.slice(0, 40)}`;
     throw protocolError("BAD_OPTION", message);
   }
+  checkPutOptions(operation);
+  if (type !== "check" || operation.ifVersion !== undefined) return;
+  const message =
+    'a check in a batch must have "ifVersion": the version that you have read, or 0 for a missing key';
+  throw badArgument("ifVersion", message);
 }

@@ -23,13 +23,16 @@ import {
   CHANGES_WAIT_MS,
   type RawChange,
   type RawChanges,
+  type WatchFields,
   type WatchQuery,
+  type WatchRequest,
   readChanges,
 } from "../requests/change-requests.ts";
 import type { Stored } from "./collections/collection.ts";
 import { Encoded, objectOf } from "../data/encoded.ts";
 import type { Executor } from "../executors/executor.ts";
 import { KnownOptions } from "../base/known-options.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { CURSOR_BATCH_DEFAULT } from "../base/limits.ts";
 import { QUERY_LIMITS, checkMember } from "../requests/query-document.ts";
 import { checkFlag } from "./collections/write-options.ts";
@@ -115,10 +118,6 @@ const WATCH_OPTIONS: KnownOptions<WatchOptions> = new KnownOptions("watch", {
   signal: true,
 });
 
-interface OpenCommit extends Commit<object> {
-  readonly changes: object[];
-}
-
 /** The collection of a feed. */
 interface Watched {
   readonly name: string;
@@ -127,51 +126,70 @@ interface Watched {
   readonly find: () => AsyncIterable<{ readonly _id: unknown }>;
 }
 
+/** What a feed watches: a database, a collection or some keys. */
+export interface FeedSubject<C> {
+  /** @param afterVersion Where a request without a token begins. Default: now. */
+  request(fields: WatchFields, afterVersion: number | undefined): WatchRequest;
+  changeOf(raw: RawChange): C;
+  /** Yields the changes that would create all that exists now. Absent if the subject has no snapshot. */
+  readonly current?: (() => AsyncIterable<C>) | undefined;
+  /**
+   * Returns a unique name for what a change concerns, and the change that stands for it in a
+   * snapshot, unless it was deleted. Returns `undefined` if the change voids the whole snapshot.
+   */
+  inSnapshot(change: C): readonly [name: string, kept: C | undefined] | undefined;
+  /**
+   * Returns the commit with which a feed starts if the log does not reach back to its version.
+   * Absent if a feed cannot start from a version.
+   */
+  catchUp?(version: number, takeSnapshot: () => Promise<Commit<C>>): Promise<Commit<C>>;
+}
+
 /** Implements `ChangeFeed` over an executor. */
-export class ExecutorFeed<C> implements ChangeFeed<C> {
+export class CommitFeed<C> implements ChangeFeed<C> {
   readonly #executor: Executor;
-  readonly #watched: Watched | undefined;
-  readonly #query: Encoded | undefined;
+  readonly #subject: FeedSubject<C>;
   readonly #signal: CancelSignal | undefined;
-  readonly #longsOf: LiveReaders["longsOf"] | undefined;
+  readonly #afterVersion: number | undefined;
   readonly #closing = new CancelSource();
   #needsSnapshot: boolean;
   #token: string | undefined;
 
-  /** @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
+  /** @throws {KvsError} `BAD_OPTION`. */
   constructor(
     executor: Executor,
-    options: WatchOptions | undefined,
-    watched?: Watched,
-    readers: Partial<Pick<LiveReaders, "loginEnd" | "longsOf">> = {},
+    subject: FeedSubject<C>,
+    options: Omit<WatchOptions, "from"> & { readonly from?: string | number | undefined },
+    loginEnd: LiveReaders["loginEnd"],
   ) {
-    const { from, snapshot = false, signal } = WATCH_OPTIONS.read(options);
+    const { from, snapshot = false, signal } = options;
     checkFlag("snapshot", snapshot);
-    if (from !== undefined && typeof from !== "string")
-      throw badArgument(
-        "from",
-        `"from" must be a change token (a string), but got ${describeGiven(from)}`,
-      );
-    if (snapshot && (from !== undefined || watched === undefined))
+    const takesVersion = subject.catchUp !== undefined;
+    if (typeof from === "number" && takesVersion) this.#afterVersion = from;
+    else if (from === undefined || typeof from === "string") this.#token = from;
+    else {
+      const wanted = `a change token (a string)${takesVersion ? " or a version" : ""}`;
+      throw badArgument("from", `"from" must be ${wanted}, but got ${describeGiven(from)}`);
+    }
+    if (snapshot && (from !== undefined || subject.current === undefined))
       throw badArgument(
         "snapshot",
-        'the option "snapshot" works only on a collection, and cannot be combined with "from"',
+        'the option "snapshot" works only on a collection or on db.kv, and cannot be combined with "from"',
       );
-    const filter = watched?.filter;
-    if (filter !== undefined) checkMember("filter", filter);
-    this.#query = filter === undefined ? filter : encodeWatch({ pipeline: [{ $match: filter }] });
     this.#executor = executor;
-    this.#watched = watched;
-    this.#longsOf = readers.longsOf;
-    this.#signal = withLoginEnd(signal, readers);
+    this.#subject = subject;
+    this.#signal = loginEnd ? eitherSignal(loginEnd(), signal) : signal;
     this.#needsSnapshot = snapshot;
-    this.#token = from;
   }
 
   async token(): Promise<string> {
     if (this.#token !== undefined) return this.#token;
-    const { token } = await this.#ask(undefined, 0);
-    return (this.#token ??= token);
+    const { token, changes } = await this.#start();
+    if (changes.length === 0) return (this.#token ??= token);
+    const message =
+      "the change log does not reach back to the version of this feed, " +
+      "so the feed has no token until it has delivered its first commit";
+    throw protocolError("HISTORY_LOST", message);
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<Commit<C>, void, undefined> {
@@ -185,7 +203,7 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
         if (this.#isOver(ended)) return;
         this.#needsSnapshot = false;
         this.#token = commit.token;
-        yield commit as Commit<C>;
+        yield commit;
       }
     } catch (error) {
       if (this.#token === undefined || !isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED"))
@@ -202,16 +220,21 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
   }
 
   /** Puts together the commits that come in several answers. */
-  async *#commits(ended: CancelSignal): AsyncGenerator<Commit<object>, void, undefined> {
-    if (this.#needsSnapshot) yield await this.#snapshot(this.#watched!);
-    const open: OpenCommit[] = [];
-    for (let from = await this.token(); !this.#isOver(ended);) {
+  async *#commits(ended: CancelSignal): AsyncGenerator<Commit<C>, void, undefined> {
+    if (this.#needsSnapshot) yield await this.#snapshot();
+    if (this.#token === undefined) {
+      const start = await this.#start();
+      if (start.changes.length > 0) yield start;
+      this.#token ??= start.token;
+    }
+    const open: (Commit<C> & { readonly changes: C[] })[] = [];
+    for (let from = this.#token; !this.#isOver(ended);) {
       const answer = await this.#askUnlessOver(from, ended);
       if (answer === undefined) continue;
       for (const raw of answer.changes) {
         const { token, version } = raw;
         if (open.at(-1)?.token !== token) open.push({ token, version, changes: [] });
-        open.at(-1)!.changes.push(changeOf(raw, this.#longsOf));
+        open.at(-1)!.changes.push(this.#subject.changeOf(raw));
       }
       from = answer.token;
       const goesOn = answer.isPartial && open.at(-1)?.version === answer.version;
@@ -220,24 +243,37 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     }
   }
 
-  /** A find sees some moment between two tokens. With the changes between them, its result is that of the second. */
-  async #snapshot(watched: Watched): Promise<Commit<object>> {
-    const values = new Map<string, { readonly _id: unknown }>();
+  /** Finds the first token. The result has changes only if they stand in for commits that the log lacks. */
+  async #start(): Promise<Commit<C>> {
+    const afterVersion = this.#afterVersion;
+    try {
+      const { token, version } = await this.#ask(afterVersion, 0);
+      return { token, version, changes: [] };
+    } catch (error) {
+      if (afterVersion === undefined || !isKvsError(error, "HISTORY_LOST")) throw error;
+      return this.#subject.catchUp!(afterVersion, () => this.#snapshot());
+    }
+  }
+
+  /** A read sees some moment between two tokens. With the changes between them, its result is that of the second. */
+  async #snapshot(): Promise<Commit<C>> {
+    const subject = this.#subject;
+    const changes = new Map<string, C>();
+    const add = (change: C): boolean => {
+      const [name, kept] = subject.inSnapshot(change) ?? [];
+      if (name === undefined) return false;
+      if (kept === undefined) changes.delete(name);
+      else changes.set(name, kept);
+      return true;
+    };
     let answer = await this.#ask(undefined, 0);
-    for await (const value of watched.find()) values.set(nameOf(value._id), value);
+    for await (const change of subject.current!()) add(change);
     const end = (await this.#ask(undefined, 0)).token;
     while (answer.token < end || answer.isPartial) {
       answer = await this.#ask(answer.token, 0);
-      for (const raw of answer.changes) {
-        const change = changeOf(raw, this.#longsOf) as DocumentChange<object, unknown>;
-        if (!("id" in change)) return this.#snapshot(watched); // it was dropped or renamed
-        if (change.type === "delete") values.delete(nameOf(change.id));
-        else values.set(nameOf(change.id), change.value);
-      }
+      if (!answer.changes.every((raw) => add(subject.changeOf(raw)))) return this.#snapshot();
     }
-    const inserted = { type: "insert", collection: watched.name };
-    const changes = Array.from(values.values(), (value) => ({ ...inserted, id: value._id, value }));
-    return { token: answer.token, version: answer.version, changes };
+    return { token: answer.token, version: answer.version, changes: [...changes.values()] };
   }
 
   #isOver(ended: CancelSignal): boolean {
@@ -262,20 +298,62 @@ export class ExecutorFeed<C> implements ChangeFeed<C> {
     }
   }
 
-  #ask(from: string | undefined, waitMs: number, signal?: CancelSignal): Promise<RawChanges> {
-    const collection = this.#watched?.name;
-    const fields = { from, waitMs, itemsMax: CURSOR_BATCH_DEFAULT, selection: this.#query };
-    const withKeys = collection === undefined;
-    const request = { type: "watch", collection, withKeys, ...fields } as const;
+  /** @param after A token, or a version. */
+  #ask(
+    after: string | number | undefined,
+    waitMs: number,
+    signal?: CancelSignal,
+  ): Promise<RawChanges> {
+    const from = typeof after === "string" ? after : undefined;
+    const fields = { from, waitMs, itemsMax: CURSOR_BATCH_DEFAULT, selection: undefined };
+    const request = this.#subject.request(fields, typeof after === "number" ? after : undefined);
     return readChanges(this.#executor, request, signal);
   }
 }
 
-function withLoginEnd(
-  signal: CancelSignal | undefined,
-  { loginEnd }: Pick<LiveReaders, "loginEnd">,
-): CancelSignal | undefined {
-  return loginEnd ? eitherSignal(loginEnd(), signal) : signal;
+/** The feed of a collection, or of a whole database. */
+export class ExecutorFeed<C> extends CommitFeed<C> {
+  /** @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
+  constructor(
+    executor: Executor,
+    options: WatchOptions | undefined,
+    watched?: Watched,
+    { loginEnd, longsOf }: Partial<Pick<LiveReaders, "loginEnd" | "longsOf">> = {},
+  ) {
+    const given = WATCH_OPTIONS.read(options);
+    super(executor, subjectOf(watched, longsOf) as FeedSubject<C>, given, loginEnd);
+  }
+}
+
+type AnyDocumentChange = DocumentChange<object, unknown>;
+
+function subjectOf(
+  watched: Watched | undefined,
+  longsOf: LiveReaders["longsOf"] | undefined,
+): FeedSubject<AnyDocumentChange> {
+  const collection = watched?.name;
+  const withKeys = collection === undefined;
+  const filter = watched?.filter;
+  if (filter !== undefined) checkMember("filter", filter);
+  const selection = filter === undefined ? filter : encodeWatch({ pipeline: [{ $match: filter }] });
+  const insertOf = (value: { readonly _id: unknown }): AnyDocumentChange => ({
+    type: "insert",
+    collection: collection!,
+    id: value._id,
+    value,
+  });
+  async function* current(): AsyncGenerator<AnyDocumentChange> {
+    for await (const value of watched!.find()) yield insertOf(value);
+  }
+  return {
+    request: (fields) => ({ type: "watch", collection, withKeys, ...fields, selection }),
+    changeOf: (raw) => changeOf(raw, longsOf) as AnyDocumentChange,
+    current: watched && current,
+    inSnapshot(change) {
+      if (!("id" in change)) return undefined; // the collection was dropped or renamed
+      return [nameOf(change.id), change.type === "delete" ? undefined : insertOf(change.value)];
+    },
+  };
 }
 
 /** @throws {KvsError} `CODEC_…`. */

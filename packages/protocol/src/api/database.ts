@@ -34,7 +34,7 @@ import {
   compactStore,
 } from "../requests/store-requests.ts";
 import type { HolderContext } from "./leases/holding.ts";
-import { type Lease, type LeaseOptions, Leases } from "./leases/lease.ts";
+import { type Lease, type LeaseHolder, type LeaseOptions, Leases } from "./leases/lease.ts";
 import { GroupLoop, type LiveCursors, type LiveLoop } from "./live/live-loop.ts";
 import type { LiveOptions, LiveReaders } from "./live/live-query.ts";
 import type { HasCollections } from "./typed/typed-collection.ts";
@@ -278,6 +278,14 @@ export interface Database extends AsyncDisposable, HasCollections {
    */
   tryLease(name: string, options?: LeaseOptions): Promise<Lease | undefined>;
   /**
+   * Returns who holds the named lease, or `undefined` if nobody does. If the holder appears to have
+   * died, the call waits until this is certain, or until `signal` is aborted.
+   */
+  leaseHolder(
+    name: string,
+    options?: Pick<LeaseOptions, "signal">,
+  ): Promise<LeaseHolder | undefined>;
+  /**
    * Returns a handle for a job queue. The queue is created when its first job is added. See
    * docs/queues.md.
    *
@@ -407,7 +415,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   constructor(name: string, deps: ExecutorDatabaseDependencies) {
     super(deps.executor);
     this.name = name;
-    this.kv = new ExecutorKeyValue(deps.executor);
+    this.kv = new ExecutorKeyValue(deps.executor, deps.loginEnd);
     this.#deps = deps;
     this.runningCommits = deps.commits ?? new Set();
     const declarations = (this.#declarations = new Declarations(deps.executor));
@@ -569,6 +577,14 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
       this.runningCommits,
       declarations,
     );
+  }
+
+  leaseHolder(
+    name: string,
+    options?: Pick<LeaseOptions, "signal">,
+  ): Promise<LeaseHolder | undefined> {
+    this.#leases ??= new Leases(this.#holderContext());
+    return this.#leases.holderOf(name, options);
   }
 
   lease(name: string, options?: LeaseOptions): Promise<Lease> {

@@ -1,16 +1,29 @@
 import { type DocumentValue, type Key, type KeyPart, decodeDocument, decodeKey } from "@kvs/codec";
-import { throwIfCanceled } from "@kvs/env/internal";
-import { batchTooLarge, checkInteger, refuseCallback } from "../base/arguments.ts";
+import { type CancelSignal, throwIfCanceled } from "@kvs/env/internal";
+import { badArgument, batchTooLarge, checkInteger, refuseCallback } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import { type Executor, OpenBatches, PLAIN } from "../executors/executor.ts";
 import { listOf } from "./collections/document-input.ts";
-import type { RawEntry } from "../data/encoded.ts";
+import { Encoded, type RawEntry, keyBytes } from "../data/encoded.ts";
 import { keyBounds } from "./key-bounds.ts";
-import { DELETE_OPTIONS, PUT_OPTIONS, SCAN_OPTIONS, checkOperation } from "./call-options.ts";
+import {
+  DELETE_OPTIONS,
+  EXPIRE_OPTIONS,
+  INCREMENT_OPTIONS,
+  PUT_OPTIONS,
+  SCAN_OPTIONS,
+  checkOperation,
+  checkPutOptions,
+} from "./call-options.ts";
+import type { ChangeFeed } from "./change-feed.ts";
+import { type KeyChange, type KeyWatchOptions, watchKeys } from "./key-feed.ts";
+import { protocolError } from "../base/protocol-error.ts";
+import { type BatchOperation, checkAmount, checkKeyCount } from "../requests/key-requests.ts";
 import {
   BATCH_OPERATIONS_MAX,
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_DEFAULT,
+  CURSOR_BATCH_MAX,
   TTL_MS_MAX,
 } from "../base/limits.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
@@ -33,12 +46,30 @@ export interface KeyValue {
    */
   get<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<V | undefined>;
   /**
-   * Returns a key's value with its version, or `undefined` if the key is missing or expired. Pass
-   * the version as `ifVersion` to write only if the key has not changed since.
+   * Returns a key's value with its version and expiry, or `undefined` if the key is missing or
+   * expired. Pass the version as `ifVersion` to write only if the key has not changed since.
    */
   getEntry<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<ValueEntry<V> | undefined>;
   /**
-   * Stores a value under a key, replacing any earlier value.
+   * Returns the values of up to 10,000 keys from one snapshot, in the order of the keys. A missing
+   * or expired key gives `undefined`.
+   *
+   * @example
+   * ```ts
+   * const [ada, grace] = await db.kv.getMany<string>([["user", 1], ["user", 2]]);
+   * ```
+   */
+  getMany<V = DocumentValue>(
+    keys: readonly Key[],
+    options?: ReadOptions,
+  ): Promise<(V | undefined)[]>;
+  /** Works like `getMany`, but returns each value with its version and expiry. */
+  getEntries<V = DocumentValue>(
+    keys: readonly Key[],
+    options?: ReadOptions,
+  ): Promise<(ValueEntry<V> | undefined)[]>;
+  /**
+   * Stores a value under a key, replacing any earlier value and its expiry.
    *
    * @returns The key's new version.
    * @throws {KvsError} `VERSION_MISMATCH` if the key's version is not `ifVersion`, in which case
@@ -52,6 +83,29 @@ export interface KeyValue {
    * ```
    */
   put(key: Key, value: unknown, options?: PutOptions): Promise<{ readonly version: number }>;
+  /**
+   * Adds an integer to a key's value atomically. A missing or expired key counts as 0, and an
+   * existing key keeps its expiry.
+   *
+   * @param amount A safe integer, which may be negative. Default: 1.
+   * @returns The new value.
+   * @throws {KvsError} `UPDATE_WRONG_TYPE` if the stored value is not a safe integer;
+   *   `UPDATE_OVERFLOW` if the result would not be one. Nothing is written then.
+   *
+   * @example
+   * ```ts
+   * const requests = await db.kv.increment(["requests", "ada"], 1, { ttlMs: 60_000 });
+   * ```
+   */
+  increment(key: Key, amount?: number, options?: IncrementOptions): Promise<number>;
+  /**
+   * Makes a key expire `ttlMs` from now, or never if `ttlMs` is `null`. The key keeps its value,
+   * and gets a new version.
+   *
+   * @returns Whether the key existed. An expired key does not come back.
+   * @throws {KvsError} `VERSION_MISMATCH` if the key's version is not `ifVersion`.
+   */
+  expire(key: Key, ttlMs: number | null, options?: VersionCondition): Promise<boolean>;
   /**
    * Removes a key.
    *
@@ -102,10 +156,12 @@ export interface KeyValue {
   scan<V = DocumentValue>(range?: KeyRangeOptions): KeyScan<V>;
   /**
    * Applies puts and deletes atomically. If several operations have the same key, the last one
-   * wins.
+   * wins. Each `ifVersion` and `keepTtl` refers to its key as it was before the batch.
    *
-   * @throws {KvsError} `BATCH_TOO_LARGE` or `TXN_BATCH_TOO_LARGE` beyond 100,000 operations or 64
-   *   MiB.
+   * @returns The version of the writes, which is 0 for a batch that has only checks.
+   * @throws {KvsError} `VERSION_MISMATCH` if a key's version is not its `ifVersion`, in which case
+   *   nothing is written and `details.index` names the operation; `BATCH_TOO_LARGE` or
+   *   `TXN_BATCH_TOO_LARGE` beyond 100,000 operations or 64 MiB.
    *
    * @example
    * ```ts
@@ -116,17 +172,32 @@ export interface KeyValue {
    * ```
    */
   batch(operations: readonly KeyOperation[]): Promise<{ readonly version: number }>;
+  /**
+   * Returns a feed of the commits that change one key, the keys with a prefix, or all keys. It does
+   * not work in a transaction. See docs/key-value.md.
+   *
+   * @throws {KvsError} `BAD_OPTION`.
+   *
+   * @example
+   * ```ts
+   * for await (const { changes } of db.kv.watch({ prefix: ["flag"], snapshot: true }))
+   *   console.log(changes);
+   * ```
+   */
+  watch<V = DocumentValue>(options?: KeyWatchOptions): ChangeFeed<KeyChange<V>>;
 }
 
-/** A value with its version. */
+/** A value with its version and expiry. */
 export interface ValueEntry<V> {
   readonly value: V;
   /** The commit timestamp of the write that stored the value. */
   readonly version: number;
+  /** When the value expires, in milliseconds since 1970 by the database's clock. Absent if it never does. */
+  readonly expiresAtMs?: number;
 }
 
 /** A key with its value and version. */
-export interface KeyEntry<V, K = Key> extends ValueEntry<V> {
+export interface KeyEntry<V, K = Key> extends Omit<ValueEntry<V>, "expiresAtMs"> {
   readonly key: K;
 }
 
@@ -151,6 +222,19 @@ export interface PutOptions extends VersionCondition {
    * transaction at `serializable` or `snapshot`, use the time of their first read.
    */
   readonly ttlMs?: number;
+  /**
+   * Keeps the expiry of the existing value, so that `ttlMs` applies only if the put creates the
+   * key. Default: false.
+   */
+  readonly keepTtl?: boolean;
+}
+
+export interface IncrementOptions {
+  /**
+   * Milliseconds until the key expires, 1 to 2^40. It applies only if this call creates the key.
+   * Default: never.
+   */
+  readonly ttlMs?: number;
 }
 
 /** Selects the keys of a scan. A key must satisfy all the bounds that you give. */
@@ -173,21 +257,25 @@ export interface KeyRangeOptions extends ReadOptions {
   readonly keysOnly?: boolean;
 }
 
-/** One put or delete in a `batch`. */
+/** One operation in a `batch`. A `check` writes nothing, and only requires that its key has a version. */
 export type KeyOperation =
-  | { readonly type: "put"; readonly key: Key; readonly value: unknown; readonly ttlMs?: number }
-  | { readonly type: "delete"; readonly key: Key };
+  | ({ readonly type: "put"; readonly key: Key; readonly value: unknown } & PutOptions)
+  | ({ readonly type: "delete"; readonly key: Key } & VersionCondition)
+  | { readonly type: "check"; readonly key: Key; readonly ifVersion: number };
 
 /** Implements `KeyValue` over an executor. Each call catches its own failure for the stack, which costs nothing if there is none. */
 export class ExecutorKeyValue implements KeyValue {
   readonly #executor: Executor;
+  readonly #loginEnd: (() => CancelSignal) | undefined;
 
   static {
     adviseOnMisnamedCalls(this.prototype, "kv");
   }
 
-  constructor(executor: Executor) {
+  /** @param loginEnd Returns a signal that ends the feeds of the present login. */
+  constructor(executor: Executor, loginEnd?: () => CancelSignal) {
     this.#executor = executor;
+    this.#loginEnd = loginEnd;
   }
 
   async get<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<V | undefined> {
@@ -207,20 +295,88 @@ export class ExecutorKeyValue implements KeyValue {
     try {
       const found = this.#read(key, options);
       const entry = found instanceof Promise ? await found : found;
-      if (entry === undefined) return undefined;
-      return { value: decodeDocument(entry.value) as V, version: entry.version };
+      return entry && valueEntryOf<V>(entry);
     } catch (error) {
       throw withCallerStack(error);
     }
   }
 
+  async getMany<V = DocumentValue>(
+    keys: readonly Key[],
+    options?: ReadOptions,
+  ): Promise<(V | undefined)[]> {
+    const entries = await this.#readMany<V>("getMany", keys, options);
+    return entries.map((entry) => entry?.value);
+  }
+
+  getEntries<V = DocumentValue>(
+    keys: readonly Key[],
+    options?: ReadOptions,
+  ): Promise<(ValueEntry<V> | undefined)[]> {
+    return this.#readMany<V>("getEntries", keys, options);
+  }
+
+  async #readMany<V>(
+    call: string,
+    list: readonly Key[],
+    options: ReadOptions | undefined,
+  ): Promise<(ValueEntry<V> | undefined)[]> {
+    const given = listOf(call, list);
+    checkKeyCount(given.length);
+    checkReadOptions(options);
+    const keys = Array.from(given, (key) => new Encoded(keyBytes(key)));
+    const context = options ? { consistency: options } : PLAIN;
+    const batches = new OpenBatches(this.#executor.execute({ type: "getMany", keys }, context));
+    const entries: (ValueEntry<V> | undefined)[] = [];
+    try {
+      for (;;) {
+        const { items, isEnd, loginEnd } = await batches.next(CURSOR_BATCH_MAX, CURSOR_BATCH_BYTES);
+        throwIfCanceled(loginEnd);
+        for (const item of items) entries.push(item && valueEntryOf<V>(item));
+        if (isEnd) return entries;
+      }
+    } catch (error) {
+      throw withCallerStack(error);
+    } finally {
+      await batches.close();
+    }
+  }
+
   async put(key: Key, value: unknown, options?: PutOptions): Promise<{ readonly version: number }> {
-    const { ifVersion, ttlMs } = PUT_OPTIONS.read(options);
-    checkInteger("ifVersion", ifVersion, 0);
-    checkInteger("ttlMs", ttlMs, 1, TTL_MS_MAX);
-    const request = { type: "put", key, value, ifVersion, ttlMs } as const;
+    const given = PUT_OPTIONS.read(options);
+    checkPutOptions(given);
+    const { ifVersion, ttlMs, keepTtl } = given;
+    const put = { type: "put", key, value, ifVersion, ttlMs } as const;
+    const request = keepTtl
+      ? ({ type: "batchIf", operations: [{ ...put, keepTtl }] } as const)
+      : put;
     try {
       return { version: await this.#executor.execute(request, PLAIN) };
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+  }
+
+  async increment(key: Key, amount: number = 1, options?: IncrementOptions): Promise<number> {
+    checkAmount(amount);
+    const { ttlMs } = INCREMENT_OPTIONS.read(options);
+    checkInteger("ttlMs", ttlMs, 1, TTL_MS_MAX);
+    try {
+      return await this.#executor.execute({ type: "increment", key, amount, ttlMs }, PLAIN);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+  }
+
+  async expire(key: Key, ttlMs: number | null, options?: VersionCondition): Promise<boolean> {
+    if (ttlMs === undefined)
+      throw badArgument("ttlMs", 'expire must be given "ttlMs", or null to remove the expiry');
+    const { ifVersion } = EXPIRE_OPTIONS.read(options);
+    const request = { type: "expire", key, ttlMs: ttlMs ?? undefined, ifVersion } as const;
+    checkInteger("ttlMs", request.ttlMs, 1, TTL_MS_MAX);
+    checkInteger("ifVersion", ifVersion, 0);
+    try {
+      return await this.#executor.execute(request, PLAIN);
     } catch (error) {
       throw withCallerStack(error);
     }
@@ -275,15 +431,19 @@ export class ExecutorKeyValue implements KeyValue {
     refuseCallback("batch", callback);
     const operations = listOf("batch", list);
     if (operations.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(operations.length);
-    for (const operation of operations) {
-      checkOperation(operation);
-      if (operation.type !== "delete") checkInteger("ttlMs", operation.ttlMs, 1, TTL_MS_MAX);
-    }
+    for (const operation of operations) checkOperation(operation);
+    const request = operations.some(readsKey)
+      ? ({ type: "batchIf", operations } as const)
+      : ({ type: "batch", operations: operations as readonly BatchOperation[] } as const);
     try {
-      return { version: await this.#executor.execute({ type: "batch", operations }, PLAIN) };
+      return { version: await this.#executor.execute(request, PLAIN) };
     } catch (error) {
       throw withCallerStack(error);
     }
+  }
+
+  watch<V = DocumentValue>(options?: KeyWatchOptions): ChangeFeed<KeyChange<V>> {
+    return watchKeys<V>(this.#executor, this, options, this.#loginEnd);
   }
 
   #read(
@@ -296,6 +456,24 @@ export class ExecutorKeyValue implements KeyValue {
     return this.#executor.execute({ type: "get", key }, { consistency: options });
   }
 }
+
+function readsKey({ ifVersion, keepTtl }: PutOptions): boolean {
+  return ifVersion !== undefined || keepTtl === true;
+}
+
+function valueEntryOf<V>({ value, version, expiresAtMs }: RawEntry): ValueEntry<V> {
+  const entry = { value: decodeDocument(value) as V, version };
+  // An unknown expiry must not look like none. Only a caller who reads the property gets the error.
+  if (expiresAtMs === undefined) return Object.defineProperty(entry, "expiresAtMs", UNKNOWN_EXPIRY);
+  return expiresAtMs === 0 ? entry : { ...entry, expiresAtMs };
+}
+
+const UNKNOWN_EXPIRY: PropertyDescriptor = {
+  get(): never {
+    const message = "this server does not report when a key expires; upgrade the server";
+    throw protocolError("PROTOCOL_UNKNOWN_CODE", message);
+  },
+};
 
 /** Adds the methods of a `KeyScan` to a generator, which stays one: programs call its `next` and `return`. */
 function keyScanOf<V, K>(

@@ -17,7 +17,7 @@ export interface PastDatabase extends Pick<
   "name" | "collection" | "collections" | "databases"
 > {
   /** Reads keys as they were at that moment. */
-  readonly kv: Pick<KeyValue, "get" | "getEntry" | "scan">;
+  readonly kv: Pick<KeyValue, "get" | "getEntry" | "getMany" | "getEntries" | "scan">;
 }
 
 /** The version that a moment stands for. A date includes all commits of its millisecond. @throws {KvsError} `BAD_OPTION`. */

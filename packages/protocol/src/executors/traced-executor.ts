@@ -18,6 +18,7 @@ import { PassedTransaction } from "./passed-transaction.ts";
 /** These wait for other callers' writes, and are asked again for as long as anybody listens. */
 const UNTRACED: ReadonlySet<string> = new Set([
   "watch",
+  "watchKeys",
   "live",
   "liveAll",
   "awaitJobs",

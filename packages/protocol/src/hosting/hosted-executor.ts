@@ -29,6 +29,7 @@ import type {
 } from "../api/hosted-database.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import { PassedTransaction } from "../executors/passed-transaction.ts";
+import { isWatch } from "../requests/change-requests.ts";
 import { decodeQuery } from "../requests/query-document.ts";
 import type { RawView } from "../api/raw-view.ts";
 import { freshnessOf } from "../data/read-options.ts";
@@ -99,6 +100,15 @@ const CONTENT_CALLS: Calls = {
   distinct: ["documents"],
 };
 
+/** Key requests that have no method. Each is refused if the program has replaced a request whose work it does. */
+const KEY_CALLS_OF: Partial<Readonly<Record<RequestType, readonly RequestType[]>>> = {
+  getMany: ["get"],
+  watchKeys: ["get"],
+  increment: ["get", "put"],
+  expire: ["get", "put"],
+  batchIf: ["get", "put", "delete", "batch"],
+};
+
 const DATABASE_CALLS: Calls = {
   inDoubt: ["inDoubt"],
   decidePrepared: ["commitPrepared", "rollbackPrepared"],
@@ -141,9 +151,10 @@ function executorOf(
       // A replaced `documents` may hide or change documents, so a request without a route must not go around it.
       const isOfDocuments = "collection" in request || request.type === "dropDatabase";
       const wouldBypass = method === undefined && isOfDocuments && replaced.has("find");
-      const isWatch = request.type === "watch" || request.type === "watchAll";
-      const showsHidden = isWatch && (replaced.has("find") || replaced.has("scan"));
-      if (own === undefined || wouldBypass || showsHidden) throw unsupported(request.type);
+      const showsHidden = isWatch(request) && (replaced.has("find") || replaced.has("scan"));
+      const bypassesKeys = KEY_CALLS_OF[request.type]?.some((type) => replaced.has(type)) === true;
+      if (own === undefined || wouldBypass || showsHidden || bypassesKeys)
+        throw unsupported(request.type);
       return own.execute(request, context);
     },
   };

@@ -64,18 +64,20 @@ export const NUMBER: AnswerFormat<number> = {
   read: (reader) => reader.uint(),
 };
 
-/** A value and its version; nil and 0 for an absent key. */
+/** A value, its version and its expiry; nil, 0 and nil for an absent key. */
 export const ENTRY: AnswerFormat<RawEntry | undefined> = {
   type: "value",
-  fields: 2,
+  fields: 3,
   write(frame, entry) {
     frame.bytesIfAny(entry?.value);
     frame.uint(entry?.version ?? 0);
+    frame.uintIfAny(entry?.expiresAtMs);
   },
   read(reader) {
     const value = reader.bytesIfAny();
     const version = reader.uint();
-    return value === undefined ? undefined : { value, version };
+    const expiresAtMs = reader.uintIfAny();
+    return value === undefined ? undefined : { value, version, expiresAtMs };
   },
 };
 

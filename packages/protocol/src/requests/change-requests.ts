@@ -6,7 +6,7 @@ import { type CancelSignal, isKvsError } from "@kvs/env";
 import type { Aggregation } from "./aggregate.ts";
 import { type AnswerFormat, FLAG, NOTHING } from "./answer-formats.ts";
 import { checkInteger } from "../base/arguments.ts";
-import { Encoded } from "../data/encoded.ts";
+import { Encoded, EncodedKey, type RawRange } from "../data/encoded.ts";
 import type { Executor, CallerContext } from "../executors/executor.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
@@ -14,6 +14,7 @@ import { KnownOptions } from "../base/known-options.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import { readNumbersIfAny, writeNumbersIfAny, writeTextIfAny } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows } from "./request-row.ts";
+import type { DataRequest } from "./requests.ts";
 import { SHOWS_DOCUMENTS } from "./targets.ts";
 
 /** The longest that a request waits for a commit. A server or a client that closes waits for its answer. */
@@ -56,7 +57,7 @@ export interface StreamOptions {
   readonly isExpanded?: boolean | undefined;
 }
 
-interface WatchFields {
+export interface WatchFields {
   /** Without one, the answer has only the token of this moment. */
   readonly from: string | undefined;
   readonly waitMs: number;
@@ -73,7 +74,14 @@ export type WatchRequest =
       readonly withKeys: boolean;
     } & WatchFields)
   // The collections of all databases.
-  | ({ readonly type: "watchAll" } & WatchFields);
+  | ({ readonly type: "watchAll" } & WatchFields)
+  // A range of the database's keys.
+  | ({
+      readonly type: "watchKeys";
+      readonly range: Pick<RawRange, "from" | "to">;
+      /** A request without a token begins after the commit with this version. */
+      readonly afterVersion: number | undefined;
+    } & WatchFields);
 
 export type ChangeRequest =
   | WatchRequest
@@ -112,10 +120,17 @@ export interface RawChanges {
 export interface ChangeAnswers {
   readonly watch: RawChanges;
   readonly watchAll: RawChanges;
+  readonly watchKeys: RawChanges;
   readonly startChanges: undefined;
   readonly changeRetention: ChangeLogStatus;
   /** Always true. */
   readonly setChangeRetention: boolean;
+}
+
+/** Whether a request reads the change log, and so may wait for a commit. */
+export function isWatch(request: DataRequest): request is WatchRequest {
+  const { type } = request;
+  return type === "watch" || type === "watchKeys" || type === "watchAll";
 }
 
 /** Reads changes, and turns the log on if it is off. @throws {KvsError} `HISTORY_LOST`, `CHANGES_OFF`. */
@@ -256,6 +271,7 @@ export const CHANGE_ROWS: RequestRows<{
   startChanges: 92;
   changeRetention: 93;
   setChangeRetention: 94;
+  watchKeys: 99;
 }> = {
   watch: {
     code: 90,
@@ -301,6 +317,38 @@ export const CHANGE_ROWS: RequestRows<{
     fields: 4,
     write: writeWatch,
     read: (reader) => ({ type: "watchAll", ...readWatch(reader) }),
+    answer: CHANGES,
+  },
+  watchKeys: {
+    code: 99,
+    forTenants: "always",
+    access: "read",
+    scope: "data",
+    targets: [
+      { scope: "database", operation: "watch" },
+      { scope: "database", operation: "scan", checkedBy: ["roles"] },
+    ],
+    audit: {
+      isEmpty: hasNoChanges,
+      keys: ({ range: { from, to } }) => ({
+        from: from && new EncodedKey(from),
+        to: to && new EncodedKey(to),
+      }),
+    },
+    isLong: true,
+    fields: 7,
+    write(frame, request) {
+      frame.bytesIfAny(request.range.from);
+      frame.bytesIfAny(request.range.to);
+      frame.uintIfAny(request.afterVersion);
+      writeWatch(frame, request);
+    },
+    read: (reader) => ({
+      type: "watchKeys",
+      range: { from: reader.bytesIfAny(), to: reader.bytesIfAny() },
+      afterVersion: reader.uintIfAny(),
+      ...readWatch(reader),
+    }),
     answer: CHANGES,
   },
   startChanges: {

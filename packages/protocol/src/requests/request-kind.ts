@@ -1,7 +1,7 @@
 /**
  * The second field of a request is its code, which says what is asked. A code never changes its meaning.
  *
- *    0– 9  connection and database      10–15  keys             16–19  cursors
+ *    0– 6  connection and database       7–15  keys             16–19  cursors
  *   20–29  collections                  30–39  transactions     40–49  the cluster
  *   50–59  requests that may be sent again, and reads that may be behind                 60–69  more of collections
  *   70–79  accounts and tenants         80–89  collections and databases as a whole                              90–99  changes

@@ -95,7 +95,8 @@ export type TenantUse = "always" | "belowQuota";
 
 /** Of a list of writes. The request decides, and not its batch: a delete also writes rows. */
 export function unlessAllDelete(operations: readonly { readonly type: string }[]): TenantUse {
-  return operations.every(({ type }) => type === "delete") ? "always" : "belowQuota";
+  const addsNothing = operations.every(({ type }) => type === "delete" || type === "check");
+  return addsNothing ? "always" : "belowQuota";
 }
 
 type AnswerFormats = {

@@ -14,16 +14,19 @@ test("every code has a kind, and every kind a code of its own", () => {
   expect(REQUEST_KINDS.map(({ code }) => code)).toEqual(codes);
   expect(new Set(codes).size).toBe(codes.length);
   for (const kind of REQUEST_KINDS) expect(requestKind(kind.code)).toBe(kind);
-  for (const code of [9, 15, 128, 2 ** 40, -1]) expect(requestKind(code)).toBeUndefined();
+  for (const code of [128, 2 ** 40, -1]) expect(requestKind(code)).toBeUndefined();
 });
 
 test("all that changes data is a write", () => {
   const writes = REQUEST_KINDS.filter(({ isWrite }) => isWrite).map(({ name }) => name);
 
   expect(writes).toEqual([
+    "batch-if",
+    "expire",
     "put",
     "delete",
     "batch",
+    "increment",
     "insert",
     "update",
     "remove",

@@ -37,6 +37,7 @@ import { type Held, HeldBatches, whileHeld } from "./held-answer.ts";
 /** The requests that read one state. The others write, wait for commits, or are about the node. */
 const READS: ReadonlySet<RequestType> = new Set([
   "get",
+  "getMany",
   "scan",
   "fetch",
   "fetchEnvelope",

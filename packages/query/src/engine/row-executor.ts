@@ -9,12 +9,11 @@ import {
   type AnswerTo,
   type Answers,
   BATCH_OPERATIONS_MAX,
-  type BatchOperation,
+  type ConditionalOperation,
   type DataRequest,
   Encoded,
   type Executor,
   type PutRequest,
-  type RawOperation,
   type RequestContext,
   type RequestMethods,
   type RequestOf,
@@ -22,6 +21,7 @@ import {
   type WatchRequest,
   batchTooLarge,
   checkCollectionName,
+  integerIn,
   keyBytes,
   liveInTransaction,
   protocolError,
@@ -35,7 +35,8 @@ import { insertInto } from "../execution/collection-writes.ts";
 import { DocumentRows } from "../execution/document-rows.ts";
 import { ModifyDocuments } from "../execution/modify-documents.ts";
 import { QUERIES } from "../execution/queries.ts";
-import { type KeyRows } from "../execution/key-rows.ts";
+import { KeyLookups } from "../execution/key-lookups.ts";
+import { type EncodedOperation, type KeyRows } from "../execution/key-rows.ts";
 import type { Queues } from "./queues/queues.ts";
 import { RawWalk } from "../execution/raw-walk.ts";
 import { type RowAccess } from "../rows/row-access.ts";
@@ -47,9 +48,13 @@ import { adviseRules, explainRules } from "./rules/rules-requests.ts";
 /** Requests that mean the same for a database and within a transaction, beside `QUERIES`. */
 export type ContentRequestType =
   | "get"
+  | "getMany"
   | "put"
+  | "increment"
+  | "expire"
   | "delete"
   | "batch"
+  | "batchIf"
   | "scan"
   | "insert"
   | "addJobs"
@@ -61,6 +66,7 @@ export type ContentRequestType =
   | "drop"
   | "watch"
   | "watchAll"
+  | "watchKeys"
   | "live"
   | "liveAll"
   | "collections"
@@ -127,6 +133,10 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return this.keys.get(keyBytes(key));
   }
 
+  getMany({ keys }: RequestOf<"getMany">): Answers["getMany"] {
+    return new KeyLookups(this.#deps.rows, this.keys, keys.map(keyBytes));
+  }
+
   /** A long value is checked over several turns if the caller's later requests can be held back. Otherwise they could overtake it. */
   put(request: PutRequest, context: RequestContext): number | Promise<number> {
     const { value, ifVersion, ttlMs } = request;
@@ -146,6 +156,26 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     );
   }
 
+  increment(request: RequestOf<"increment">, context: RequestContext): Promise<number> {
+    const { answers } = this.#deps;
+    const { write, executedAt } = context;
+    if (write === undefined || executedAt === undefined)
+      return this.keys.increment(keyBytes(request.key), request, context, answers);
+    return answers.find(write, executedAt).then((stored) => {
+      const sum = stored && integerIn(stored);
+      if (sum !== undefined) return sum;
+      const message = "the increment was applied, but its result is no longer stored";
+      throw protocolError("SESSION_EXPIRED", message, { outcome: "applied" });
+    });
+  }
+
+  expire(
+    { key, ifVersion, ttlMs }: RequestOf<"expire">,
+    { write, kill, span, witness }: RequestContext,
+  ): Promise<boolean> {
+    return this.keys.expire(keyBytes(key), { ifVersion, ttlMs, write, kill, span, witness });
+  }
+
   delete(
     { key, ifVersion }: RequestOf<"delete">,
     { write, kill, span, witness }: RequestContext,
@@ -153,7 +183,11 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return this.keys.delete(keyBytes(key), { ifVersion, write, kill, span, witness });
   }
 
-  batch({ operations }: RequestOf<"batch">, context: RequestContext): Promise<number> {
+  batchIf(request: RequestOf<"batchIf">, context: RequestContext): Promise<number> {
+    return this.batch(request, context);
+  }
+
+  batch({ operations }: RequestOf<"batch" | "batchIf">, context: RequestContext): Promise<number> {
     if (operations.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(operations.length);
     if (!isLongBatch(operations) || context.hold === undefined) {
       return this.keys.batch(
@@ -236,6 +270,10 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return this.watch(request, context);
   }
 
+  watchKeys(request: WatchRequest, context: RequestContext): Promise<Answers["watch"]> {
+    return this.watch(request, context);
+  }
+
   /** As they are now, also within a transaction. */
   collections(
     { name, hasSizes }: RequestOf<"collections">,
@@ -298,9 +336,9 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return explainRules(this.documents.resolver, request, context);
   }
 
-  async #encodeInTurns(operations: readonly BatchOperation[]): Promise<RawOperation[]> {
+  async #encodeInTurns(operations: readonly ConditionalOperation[]): Promise<EncodedOperation[]> {
     const { budget } = this.#deps.rows;
-    const encoded: RawOperation[] = [];
+    const encoded: EncodedOperation[] = [];
     let bytes = 0;
     for (const operation of operations) {
       if (encoded.length % SLICE_OPERATIONS === 0 || bytes > SLICE_BYTES) {
@@ -341,7 +379,7 @@ const SLICE_OPERATIONS = 64;
 const SLICE_BYTES: number = 256 << 10;
 
 /** Whether an encoded batch takes more than a turn. A batch of objects is always read at once, because its caller may change it. */
-function isLongBatch(operations: readonly BatchOperation[]): boolean {
+function isLongBatch(operations: readonly ConditionalOperation[]): boolean {
   if (!(operations[0]?.key instanceof Encoded)) return false;
   if (operations.length > CHECKED_AT_ONCE_MAX) return true;
   return (
@@ -350,7 +388,7 @@ function isLongBatch(operations: readonly BatchOperation[]): boolean {
 }
 
 /** The value of a put that has come encoded, and thus has to be checked. */
-function encodedValueOf(operation: BatchOperation): Uint8Array | undefined {
+function encodedValueOf(operation: ConditionalOperation): Uint8Array | undefined {
   return operation.type === "put" && operation.value instanceof Encoded
     ? operation.value.bytes
     : undefined;
@@ -360,16 +398,21 @@ function encodedValueOf(operation: BatchOperation): Uint8Array | undefined {
  * @param isCheckedLater Whether the caller checks an encoded value itself.
  * @throws {KvsError} `CODEC_…` unless what is to be stored is a key and a document.
  */
-function encodeOperation(operation: BatchOperation, isCheckedLater = false): RawOperation {
+function encodeOperation(
+  operation: ConditionalOperation,
+  isCheckedLater = false,
+): EncodedOperation {
   const key = keyBytes(operation.key);
-  if (operation.type === "delete") return { type: "delete", key };
+  const { ifVersion, keepTtl } = operation;
+  if (operation.type !== "put") return { type: operation.type, key, ifVersion };
   const { value, ttlMs } = operation;
   if (!(value instanceof Encoded)) {
-    return { type: "put", key, value: encodeDocument(value as DocumentValue), ttlMs };
+    const bytes = encodeDocument(value as DocumentValue);
+    return { type: "put", key, value: bytes, ttlMs, ifVersion, keepTtl };
   }
   if (operation.key instanceof Encoded) decodeKey(key);
   if (!isCheckedLater) checkDocument(value.bytes);
-  return { type: "put", key, value: value.bytes, ttlMs };
+  return { type: "put", key, value: value.bytes, ttlMs, ifVersion, keepTtl };
 }
 
 function misplaced(type: string): Error {

@@ -1,10 +1,14 @@
-import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec/internal";
-import { type Soon, type Steps, finish } from "@kvs/env/internal";
+import { ByteSlabs, SHORT_LIVED_SLAB_BYTES, encodeDocument } from "@kvs/codec/internal";
+import { KvsError, type Soon, type Steps, awaited, finish } from "@kvs/env/internal";
 import {
+  type ConditionalOperation,
   type RawCondition,
   type RawEntry,
   type RawOperation,
   type RawPutOptions,
+  type RequestContext,
+  type RequestOf,
+  integerIn,
   protocolError,
 } from "@kvs/protocol/internal";
 import {
@@ -24,6 +28,7 @@ import {
   valueBatch,
 } from "../rows/rows.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
+import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { type TransactionRows } from "../rows/transaction-rows.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -31,6 +36,13 @@ const NOTHING = new Uint8Array(0);
 const BLIND_BYTES_MAX: number = 2 << 10;
 /** A batch looks at the clock after it has copied so many bytes. */
 const SLICE_BYTES: number = 256 << 10;
+
+/** An operation of a batch, with its key and value as bytes. */
+export type EncodedOperation = (
+  | RawOperation
+  | { readonly type: "check"; readonly key: Uint8Array }
+) &
+  Pick<ConditionalOperation, "ifVersion" | "keepTtl">;
 
 /**
  * The keys and values of one database, as bytes. A value that has expired is absent, also before it
@@ -136,11 +148,59 @@ export class KeyRows {
     );
   }
 
+  /**
+   * Adds to a key's value, and returns the sum. The batch of a numbered write also stores the sum
+   * in `answers`, because a retry cannot compute it again.
+   */
+  increment(
+    key: Uint8Array,
+    { amount, ttlMs }: RequestOf<"increment">,
+    context: RequestContext,
+    answers: StoredAnswers,
+  ): Promise<number> {
+    const { write: number, answerOwner } = context;
+    let sum = 0;
+    let isCreated = false;
+    const add = (row: Uint8Array, found: RawEntry | undefined): Mutation[] => {
+      sum = sumOf(found, amount);
+      isCreated = found === undefined;
+      const value = encodeDocument(sum);
+      const mutations = this.#putMutations(row, value, ttlMs, found);
+      if (number !== undefined) mutations.push(...answers.mutations(number, value, answerOwner));
+      return mutations;
+    };
+    const write = async (space: number | undefined, call?: WriteCall): Promise<number> => {
+      const row = rowKey(space!, key);
+      const evaluate = (): Soon<readonly Mutation[]> =>
+        this.#evaluateIf(row, UNCONDITIONAL, (found) => add(row, found));
+      await this.#rows.write([row], evaluate, number, call, context);
+      if (isCreated) this.#expiry.noteTtl(ttlMs);
+      return sum;
+    };
+    const space = this.#ensureSpace();
+    return typeof space === "number" ? write(space) : this.#whenFound(space, write);
+  }
+
+  /** Gives a key a new expiry, or none if `ttlMs` is `undefined`. Returns whether the key exists. */
+  async expire(key: Uint8Array, options: RawPutOptions & WriteOrigin): Promise<boolean> {
+    const { ttlMs } = options;
+    const exists = await this.#changeExisting(key, options, (row, { value }) =>
+      this.#putMutations(row, value, ttlMs),
+    );
+    if (exists) this.#expiry.noteTtl(ttlMs);
+    return exists;
+  }
+
   delete(key: Uint8Array, condition: RawCondition & WriteOrigin): Promise<boolean> {
+    return this.#changeExisting(key, condition, deletion);
+  }
+
+  /** Writes the mutations of `change` if the key exists, and returns whether it does. */
+  #changeExisting(key: Uint8Array, condition: RawCondition, change: RowChange): Promise<boolean> {
     const space = this.space();
-    if (typeof space === "number") return this.#delete(rowKey(space, key), condition);
+    if (typeof space === "number") return this.#change(rowKey(space, key), condition, change);
     return this.#whenFound(space, async (found, call) => {
-      if (found !== undefined) return this.#delete(rowKey(found, key), condition, call);
+      if (found !== undefined) return this.#change(rowKey(found, key), condition, change, call);
       const { ifVersion } = condition;
       if (ifVersion !== undefined && ifVersion !== 0) throw mismatch(ifVersion, 0);
       return false;
@@ -150,11 +210,12 @@ export class KeyRows {
   /**
    * Writes all operations or none.
    *
+   * @returns The version, or 0 if the operations are all checks.
    * @param onAsked Called when the batch has asked for its locks. Until then a later write may overtake it. Only a caller who
    *   passes this lets a batch of very many keys pause before that.
    */
   batch(
-    operations: readonly RawOperation[],
+    operations: readonly EncodedOperation[],
     origin: WriteOrigin = {},
     onAsked?: () => void,
   ): Promise<number> {
@@ -188,7 +249,7 @@ export class KeyRows {
     if (expiresAtMs !== undefined && expiresAtMs <= (readMs ?? this.#rows.readMs())) {
       return undefined;
     }
-    return { value, version: found.version };
+    return { value, version: found.version, expiresAtMs: expiresAtMs ?? 0 };
   }
 
   async #getLater(
@@ -235,26 +296,29 @@ export class KeyRows {
     });
   }
 
-  #delete(row: Uint8Array, condition: RawCondition, call?: WriteCall): Promise<boolean> {
+  #change(
+    row: Uint8Array,
+    condition: RawCondition,
+    change: RowChange,
+    call?: WriteCall,
+  ): Promise<boolean> {
     const { write: number } = condition;
     const evaluate = (): readonly Mutation[] | Promise<readonly Mutation[]> =>
-      this.#evaluateIf(row, condition, (found) =>
-        found === undefined ? [] : [{ type: "delete", key: row }],
-      );
+      this.#evaluateIf(row, condition, (found) => (found === undefined ? [] : change(row, found)));
     return this.#rows.write([row], evaluate, number, call, condition).then(isSomething);
   }
 
   #batch(
     keys: readonly Uint8Array[],
-    operations: readonly RawOperation[],
+    operations: readonly EncodedOperation[],
     origin: WriteOrigin,
     { call, onAsked }: { readonly call?: WriteCall; readonly onAsked: (() => void) | undefined },
   ): Promise<number> {
-    const evaluate = (): Soon<Mutation[]> => finish(this.#evaluateBatch(keys, operations));
-    const written = this.#rows.write(keys, evaluate, origin.write, call, origin) as Promise<number>; // it has a mutation, and thus a version
+    const evaluate = (): Soon<Mutation[]> => finish(this.#evaluateBatch(keys, operations, origin));
+    const written = this.#rows.write(keys, evaluate, origin.write, call, origin);
     onAsked?.();
-    if (!operations.some(isExpiring)) return written;
-    return written.then((version) => {
+    if (operations.every(isPlain)) return written as Promise<number>; // it has a mutation, and thus a version
+    return written.then((version = 0) => {
       for (const operation of operations) {
         if (operation.type === "put") this.#expiry.noteTtl(operation.ttlMs);
       }
@@ -264,7 +328,8 @@ export class KeyRows {
 
   *#evaluateBatch(
     keys: readonly Uint8Array[],
-    operations: readonly RawOperation[],
+    operations: readonly EncodedOperation[],
+    { witness }: WriteOrigin,
   ): Steps<Mutation[]> {
     const mutations: Mutation[] = [];
     let bytes = 0;
@@ -275,11 +340,18 @@ export class KeyRows {
         bytes = 0;
         yield this.#rows.budget.wait();
       }
-      if (operation.type === "delete") {
-        mutations.push({ type: "delete", key: keys[at]! });
-        continue;
+      const row = keys[at]!;
+      const { ifVersion, keepTtl = false } = operation;
+      let found: RawEntry | undefined;
+      if (ifVersion !== undefined || keepTtl) {
+        const stored = yield* awaited(this.#rows.readForWrite(row));
+        bytes += stored?.value.length ?? 0;
+        found = this.#checked(row, stored, { ifVersion, witness }, at);
       }
-      mutations.push(...this.#putMutations(keys[at]!, operation.value, operation.ttlMs));
+      if (operation.type === "delete") mutations.push({ type: "delete", key: row });
+      if (operation.type !== "put") continue;
+      const { value, ttlMs } = operation;
+      mutations.push(...this.#putMutations(row, value, ttlMs, keepTtl ? found : undefined));
     }
     return mutations;
   }
@@ -294,23 +366,44 @@ export class KeyRows {
   /** @throws {KvsError} `VERSION_MISMATCH`, also through the promise. */
   #evaluateIf(
     row: Uint8Array,
-    { ifVersion: given, witness }: RawCondition & WriteOrigin,
+    condition: RawCondition & WriteOrigin,
     mutations: (found: RawEntry | undefined) => readonly Mutation[],
   ): readonly Mutation[] | Promise<readonly Mutation[]> {
-    const evaluate = (stored: VersionedValue | undefined): ReturnType<typeof mutations> => {
-      const found = this.visible(stored);
-      const version = found?.version ?? 0;
-      const ifVersion = witness ? witness.found(row, found && { version, commit: version }) : given;
-      if (ifVersion !== undefined && version !== ifVersion) throw mismatch(ifVersion, version);
-      return mutations(found);
-    };
+    const evaluate = (stored: VersionedValue | undefined): ReturnType<typeof mutations> =>
+      mutations(this.#checked(row, stored, condition));
     const reading = this.#rows.readForWrite(row);
     return reading instanceof Promise ? reading.then(evaluate) : evaluate(reading);
   }
 
-  #putMutations(row: Uint8Array, value: Uint8Array, ttlMs: number | undefined): Mutation[] {
-    if (ttlMs === undefined) {
-      return [{ type: "put", key: row, value: encodeValueRow(value, undefined, this.#memory) }];
+  /**
+   * Returns the visible entry of a stored row, if it meets a write's condition.
+   *
+   * @param index The position of the write in its batch.
+   * @throws {KvsError} `VERSION_MISMATCH`.
+   */
+  #checked(
+    row: Uint8Array,
+    stored: VersionedValue | undefined,
+    { ifVersion: given, witness }: RawCondition & WriteOrigin,
+    index?: number,
+  ): RawEntry | undefined {
+    const found = this.visible(stored);
+    const version = found?.version ?? 0;
+    const ifVersion = witness ? witness.found(row, found && { version, commit: version }) : given;
+    if (ifVersion !== undefined && version !== ifVersion) throw mismatch(ifVersion, version, index);
+    return found;
+  }
+
+  /** @param kept The entry whose expiry the value keeps, in place of `ttlMs`. That expiry already has its row. */
+  #putMutations(
+    row: Uint8Array,
+    value: Uint8Array,
+    ttlMs: number | undefined,
+    kept?: RawEntry,
+  ): Mutation[] {
+    if (kept !== undefined || ttlMs === undefined) {
+      const keptMs = kept?.expiresAtMs || undefined;
+      return [{ type: "put", key: row, value: encodeValueRow(value, keptMs, this.#memory) }];
     }
     const expiresAtMs = this.#rows.nowMs() + ttlMs;
     return [
@@ -320,19 +413,44 @@ export class KeyRows {
   }
 }
 
+/** Computes the mutations for a key that exists. */
+type RowChange = (row: Uint8Array, found: RawEntry) => readonly Mutation[];
+
+const UNCONDITIONAL: RawCondition = { ifVersion: undefined };
+
+function deletion(row: Uint8Array): Mutation[] {
+  return [{ type: "delete", key: row }];
+}
+
+/** @throws {KvsError} `UPDATE_WRONG_TYPE`, `UPDATE_OVERFLOW`. Neither shows the stored value. */
+function sumOf(found: RawEntry | undefined, amount: number): number {
+  const before = found === undefined ? 0 : integerIn(found.value);
+  if (before === undefined) {
+    const message =
+      "the value of a key must be a safe integer to be incremented; put an integer there, or delete the key";
+    throw new KvsError("UPDATE_WRONG_TYPE", message, { outcome: "none" });
+  }
+  if (Number.isSafeInteger(before + amount)) return before + amount;
+  const message = `adding ${amount} would take the key's value beyond the safe integers, ±${Number.MAX_SAFE_INTEGER}`;
+  throw new KvsError("UPDATE_OVERFLOW", message, { outcome: "none" });
+}
+
 function isSomething(version: number | undefined): boolean {
   return version !== undefined;
 }
 
-function valueOf(operation: RawOperation): Uint8Array {
+function valueOf(operation: EncodedOperation): Uint8Array {
   return operation.type === "put" ? operation.value : NOTHING;
 }
 
-function isExpiring(operation: RawOperation): boolean {
-  return operation.type === "put" && operation.ttlMs !== undefined;
+/** Whether an operation writes its key, and gives it no expiry. */
+function isPlain(operation: EncodedOperation): boolean {
+  return operation.type === "put" ? operation.ttlMs === undefined : operation.type === "delete";
 }
 
-function mismatch(expected: number, found: number): Error {
-  const message = `the key has version ${found}, but version ${expected} was expected; read it again before retrying`;
-  return protocolError("VERSION_MISMATCH", message, { details: { expected, found } });
+function mismatch(expected: number, found: number, index?: number): Error {
+  const key = index === undefined ? "the key" : `the key of operation ${index}`;
+  const message = `${key} has version ${found}, but version ${expected} was expected; read it again before retrying`;
+  const details = { expected, found, ...(index !== undefined && { index }) };
+  return protocolError("VERSION_MISMATCH", message, { details });
 }

@@ -75,6 +75,9 @@ const PRUNE_TRANSACTIONS = 64;
 const RULED_READS = ["fetch", "find", "count", "distinct"] as const;
 const RULED_OPERATIONS = [...RULED_READS, "insert", "update", "remove", "modify"] as const;
 
+/** The writes whose responses show stored data. */
+const SHOWING_WRITES: ReadonlySet<string> = new Set(["modify", "claimJobs", "increment"]);
+
 /** The writes that began under one version of a connection's rights, and have not ended. */
 interface WritesUnderWay {
   count: number;
@@ -283,7 +286,7 @@ export class RightsGuard implements DatabaseExecutor {
       (value) => {
         if (--writes.count === 0) writes.ended?.();
         // The answers of other writes show no data, and their callers need to know that they took effect.
-        if (request.type !== "modify" && request.type !== "claimJobs") return value;
+        if (!SHOWING_WRITES.has(request.type)) return value;
         const refusal = this.#refusalOf(request);
         if (refusal !== undefined) throw withOutcome(refusal, "unknown");
         return shownAnswer(this.#rights!, request, value);

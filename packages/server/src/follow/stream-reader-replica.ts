@@ -10,6 +10,7 @@ import {
   freshnessOf,
   notLeader,
   protocolError,
+  isWatch,
   requireUnderRules,
 } from "@kvs/protocol/internal";
 import { type DatabaseEngine, versionOfToken } from "@kvs/query/engine/internal";
@@ -153,7 +154,7 @@ export class StreamReaderReplica implements Replica, LocalReplica {
     const inner = new ReplicatedExecutor(this, local, turns);
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       const { type } = request;
-      if (type === "watch" || type === "watchAll") {
+      if (isWatch(request)) {
         if (context.claims === undefined) watch.noteWatch(false);
         return inner.execute(request, this.#reaching(request.from, context));
       }

@@ -22,7 +22,10 @@ const DELAY_MS_MIN = 10;
 /** A catalog change is not stopped, because it may consist of several commits. */
 const STOPPABLE: ReadonlySet<RequestType> = new Set([
   "delete",
+  "increment",
+  "expire",
   "batch",
+  "batchIf",
   "insert",
   "update",
   "remove",

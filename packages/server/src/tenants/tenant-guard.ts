@@ -23,6 +23,7 @@ import {
   type TransactionExecutor,
   protocolError,
   type PolledQuery,
+  isWatch,
 } from "@kvs/protocol/internal";
 import { type Accounts } from "../accounts/account-view.ts";
 import { useOf } from "../accounts/tenancy.ts";
@@ -163,7 +164,7 @@ export class TenantGuard implements DatabaseExecutor {
       return ownStats(await executor.execute(request, context), this.#storageBytes);
     if (request.type === "changeRetention")
       return { ...(await executor.execute(request, context)), bytes: 0 };
-    if (request.type === "watch") return executor.execute(request, { ...context, afterVersion });
+    if (isWatch(request)) return executor.execute(request, { ...context, afterVersion });
     const recent = <Q extends PolledQuery>(query: Q): Q =>
       query.since !== undefined && query.since.version <= afterVersion
         ? { ...query, since: undefined }
@@ -180,9 +181,10 @@ export class TenantGuard implements DatabaseExecutor {
   }
 }
 
-/** A `modify` or a `commit` may store its answer. */
+/** A `modify`, an `increment` or a `commit` may store its answer. */
 function mayStoreMore(request: DataRequest): boolean {
-  return request.type === "modify" || request.type === "commit" || mayGrowMuch(request);
+  const { type } = request;
+  return type === "modify" || type === "increment" || type === "commit" || mayGrowMuch(request);
 }
 
 const CONCERNS_STORE: ReadonlySet<string> = new Set([
@@ -190,6 +192,7 @@ const CONCERNS_STORE: ReadonlySet<string> = new Set([
   "stats",
   "changeRetention",
   "watch",
+  "watchKeys",
   "live",
   "liveAll",
   "killOperation",

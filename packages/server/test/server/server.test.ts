@@ -222,6 +222,20 @@ test("closing does not wait for ever for a request that hangs", async () => {
   );
 });
 
+test("an increment does not bypass a program's own putRaw", async () => {
+  await withServer(
+    { change: (database) => void (database.putRaw = async () => 1) },
+    async (world) => {
+      const client = await world.peer();
+
+      const answer = await client.ask(RequestCode.INCREMENT, keyOf("a"), encodeDocument(1), null);
+
+      expect(answer[2]).toBe("PROTOCOL_BAD_REQUEST");
+      expect(answer[3]).toContain('does not support the request "increment"');
+    },
+  );
+});
+
 test("a request that hung may end after the server is closed", async () => {
   const { promise: hanging, reject } = Promise.withResolvers<number>();
   await withServer(

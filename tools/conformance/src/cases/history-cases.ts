@@ -66,6 +66,7 @@ export const HISTORY_CASES: readonly ConformanceCase[] = [
       while ((await database.kv.get("session")) !== undefined) await sleep(10);
 
       assert.equal(await database.at(version).kv.get("session"), 1);
+      assert.deepEqual(await database.at(version).kv.getMany(["session", "none"]), [1, undefined]);
       assert.equal((await database.at(version).kv.scan().toArray()).length, 1);
       assert.equal(await database.at(await between()).kv.get("session"), undefined);
     },

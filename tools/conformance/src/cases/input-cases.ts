@@ -76,7 +76,7 @@ const MISTAKES: readonly Mistake[] = [
     ({ kv }) => kv.get("key", callback),
   ],
   [
-    "BAD_OPTION: the options of put must be an object, but got null; valid options: ttlMs, ifVersion",
+    "BAD_OPTION: the options of put must be an object, but got null; valid options: ttlMs, keepTtl, ifVersion",
     ({ kv }) => kv.put("key", 1, null),
   ],
   [
@@ -267,7 +267,7 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
       await kv.put("key", 1);
       const operations: readonly (readonly [Loose, string])[] = [
         [{ type: "put", key: "key", value: 2, ttl: 5 }, "ttlMs"],
-        [{ type: "delete", key: "key", ifVersion: 5 }, "ifVersion"],
+        [{ type: "delete", key: "key", ifVerson: 5 }, "ifVersion"],
         [{ type: "del", key: "key", value: 2 }, "delete"],
         [{ key: "key", value: 2 }, "delete"],
       ];

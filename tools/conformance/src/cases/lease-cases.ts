@@ -26,6 +26,32 @@ export const LEASE_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "leaseHolder names the present holder, and nobody once the lease is released or its holder is silent",
+    async run(database) {
+      assert.equal(await database.leaseHolder("leader"), undefined);
+      const first = await database.lease("leader", { ...LONG, holder: "node-a" });
+      assert.deepEqual(await database.leaseHolder("leader"), {
+        holder: "node-a",
+        token: first.token,
+      });
+      await first.release();
+      assert.equal(await database.leaseHolder("leader"), undefined);
+      const { token } = await database.lease("leader", LONG);
+      assert.deepEqual(await database.leaseHolder("leader"), { holder: undefined, token });
+
+      const dead = { _kvs: "heartbeat", holder: "x", ttlMs: 100, beat: 1, renewedAtMs: 0 };
+      await database.collection("_kvs.leases").insert({ _id: "heartbeat/dead", ...dead });
+      await database
+        .collection("_kvs.leases")
+        .insert({ _id: "heartbeat/silent", ...dead, ...LONG });
+
+      assert.equal(await database.leaseHolder("dead"), undefined);
+      const signal = AbortSignal.timeout(50);
+      await assert.rejects(database.leaseHolder("silent", { signal }), { name: "TimeoutError" });
+      await expectError("BAD_OPTION", () => database.lease("other", { holder: 1 as never }));
+    },
+  },
+  {
     name: "one of several tries gets a lease, and a signal ends the wait for it",
     async run(database) {
       const tried = await Promise.all([1, 2, 3].map(() => database.tryLease("one", LONG)));

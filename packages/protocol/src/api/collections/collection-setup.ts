@@ -18,7 +18,7 @@ import {
   type IndexDescription,
   indexDefinition,
 } from "../../requests/index-options.ts";
-import type { BatchOperation } from "../../requests/key-requests.ts";
+import type { ConditionalOperation } from "../../requests/key-requests.ts";
 import type { DataRequest, RequestOf } from "../../requests/requests.ts";
 import { checkAgainst, encodeRules, withOutcome } from "../../requests/schema-rules.ts";
 
@@ -289,6 +289,10 @@ export function comparableOptions(given: object): Uint8Array {
 export function detached(request: DataRequest): DataRequest {
   if (request.type === "put" || request.type === "delete") return encoded(request);
   if (request.type === "batch") return { ...request, operations: request.operations.map(encoded) };
+  if (request.type === "batchIf")
+    return { ...request, operations: request.operations.map(encoded) };
+  if (request.type === "increment" || request.type === "expire")
+    return { ...request, key: new Encoded(keyBytes(request.key)) };
   if (request.type === "insert") return { ...request, documents: request.documents.map(copyOf) };
   if (request.type === "update") return { ...request, replacement: copyOf(request.replacement) };
   if (request.type === "modify")
@@ -300,9 +304,9 @@ function copyOf(document: object): object {
   return document instanceof Encoded ? document : (toExact(document) as object);
 }
 
-function encoded<T extends BatchOperation>(operation: T): T {
+function encoded<T extends ConditionalOperation>(operation: T): T {
   const key = new Encoded(keyBytes(operation.key));
-  if (operation.type === "delete") return { ...operation, key };
+  if (operation.type !== "put") return { ...operation, key };
   return {
     ...operation,
     key,

@@ -79,7 +79,20 @@ export interface Lease<Tx = Transaction> extends AsyncDisposable {
   release(): Promise<void>;
 }
 
+/** The present holder of a lease. */
+export interface LeaseHolder {
+  /** The option `holder` with which the lease was acquired, if any. */
+  readonly holder: string | undefined;
+  /** The holder's fencing token. It is `undefined` if the holder runs release 0.2.0. */
+  readonly token: number | undefined;
+}
+
 export interface LeaseOptions {
+  /**
+   * Tells `db.leaseHolder` who holds the lease, for example by an address of at most 500 bytes. It
+   * need not be unique.
+   */
+  readonly holder?: string | undefined;
   /**
    * The longest outage that the lease survives, from 100 to 86,400,000 milliseconds. If the holder
    * dies, another can take over after 1.5 times this long. Default: 10,000.
@@ -95,7 +108,11 @@ export interface LeaseOptions {
 const LEASES = "_kvs.leases";
 const NAME_BYTES_MAX = 500;
 const OPTIONS: KnownOptions<LeaseOptions> = new KnownOptions("lease", {
+  holder: true,
   ttlMs: true,
+  signal: true,
+});
+const HOLDER_OPTIONS: KnownOptions<Pick<LeaseOptions, "signal">> = new KnownOptions("leaseHolder", {
   signal: true,
 });
 /** The pause after another candidate was faster. */
@@ -115,12 +132,17 @@ interface Holder {
 interface Heartbeat extends Holder, StoredHeartbeat {
   /** By the holder's wall clock. It only spares `tryLease` the wait for the next heartbeat. */
   readonly renewedAtMs: number;
+  /** `LeaseOptions.holder`. */
+  readonly label?: string;
+  /** Release 0.2.0 does not store it. */
+  readonly token?: number;
 }
 
 /** One call that asks for a lease. */
 interface Candidate {
   readonly name: string;
   readonly holder: string;
+  readonly label: string | undefined;
   readonly ttlMs: number;
   readonly waits: boolean;
   readonly signal: CancelSignal;
@@ -156,7 +178,7 @@ export class Leases {
     if (this.#context.isClosed) throw handleClosed();
     const closing = new CancelSource();
     const signal = eitherSignal(closing.signal, given.signal);
-    const candidate = { name, holder: this.#ids.next(), ttlMs, waits, signal };
+    const candidate = { name, holder: this.#ids.next(), label: given.holder, ttlMs, waits, signal };
     const competing = waits ? this.#competeInLine(candidate) : this.#compete(candidate);
     const { promise: canceled, reject } = Promise.withResolvers<never>();
     const cancel = (): void => reject(signal.reason);
@@ -179,6 +201,25 @@ export class Leases {
     } finally {
       signal.removeEventListener("abort", cancel);
       this.#context.closers.delete(close);
+    }
+  }
+
+  /** Implements `Database.leaseHolder`. It judges a silent holder as `tryLease` does. */
+  async holderOf(
+    name: string,
+    options: Pick<LeaseOptions, "signal"> | undefined,
+  ): Promise<LeaseHolder | undefined> {
+    const given = HOLDER_OPTIONS.read(options);
+    checkArguments(name, given);
+    const { signal = new CancelSource().signal } = given;
+    for (let isAlive = false; ;) {
+      throwIfCanceled(signal);
+      const found = await this.#documents.get(heartbeatId(name), { consistency: "linearizable" });
+      if (found === undefined) return undefined;
+      if (isAlive || this.#isRecent(found)) return { holder: found.label, token: found.token };
+      const seen = await this.#watch({ name, waits: false, signal }, found);
+      if (typeof seen === "object") return undefined;
+      isAlive = seen === "alive";
     }
   }
 
@@ -232,17 +273,25 @@ export class Leases {
     candidate: Candidate,
     silent: Heartbeat | undefined,
   ): Promise<HeldLease | Heartbeat | undefined> {
-    const [{ clock, database }, { name, holder, ttlMs }] = [this.#context, candidate];
+    const [{ clock, database }, { name, holder, label, ttlMs }] = [this.#context, candidate];
     const tx = await database.begin({ mode: "optimistic" });
     try {
       const found = await tx.collection<Heartbeat>(LEASES).get(heartbeatId(name));
       if (found !== undefined && found.holder !== holder && !isSame(found, silent)) return found;
       const documents = tx.collection<Holder | Heartbeat>(LEASES);
       const first = { holder, ttlMs, beat: (found?.beat ?? 0) + 1, renewedAtMs: clock.wallMs() };
-      const [token] = await Promise.all([
-        nextToken(tx, name, clock.wallMs()),
+      const counters = tx.collection<Counter>(LEASES);
+      const counterId = counterIdOf(name);
+      const token = nextToken(await counters.get(counterId), clock.wallMs());
+      const shown = { token, ...(label !== undefined && { label }) };
+      await Promise.all([
+        counters.update(counterId, { _kvs: "counter", token }, { upsert: true }),
         documents.update(holderId(name), { _kvs: "holder", holder }, { upsert: true }),
-        documents.update(heartbeatId(name), { _kvs: "heartbeat", ...first }, { upsert: true }),
+        documents.update(
+          heartbeatId(name),
+          { _kvs: "heartbeat", ...first, ...shown },
+          { upsert: true },
+        ),
       ]);
       const sentMs = clock.monotonicMs();
       await tx.commit();
@@ -259,12 +308,11 @@ export class Leases {
    * @returns The heartbeat after which it fell silent; `undefined` once it is free; `alive` for a candidate that does not wait.
    */
   async #watch(
-    { name, waits, signal }: Candidate,
+    { name, waits, signal }: Pick<Candidate, "name" | "waits" | "signal">,
     first: Heartbeat,
   ): Promise<Heartbeat | "alive" | undefined> {
     const { clock } = this.#context;
-    const ageMs = Math.abs(clock.wallMs() - first.renewedAtMs);
-    if (!waits && ageMs < 2 * heartbeatMs(first.ttlMs)) return "alive";
+    if (!waits && this.#isRecent(first)) return "alive";
     const query = { filter: { _id: heartbeatId(name) } };
     const results = this.#documents.find(query, { consistency: "linearizable" }).live({ signal });
     const documents = collectionUntil(this.#context, LEASES, signal);
@@ -297,6 +345,10 @@ export class Leases {
       signal.removeEventListener("abort", store);
       await results.return();
     }
+  }
+
+  #isRecent({ renewedAtMs, ttlMs }: Heartbeat): boolean {
+    return Math.abs(this.#context.clock.wallMs() - renewedAtMs) < 2 * heartbeatMs(ttlMs);
   }
 
   #seenSinceMs(name: string, heartbeat: Heartbeat): number {
@@ -417,13 +469,17 @@ export class HeldLease implements Lease {
  * Names share 256 counters, because one would make all candidates conflict, and one for each name would stay for ever. A counter
  * keeps up with the time in microseconds, so that it also rises after the restore of an older backup.
  */
-async function nextToken(tx: Transaction, name: string, wallMs: number): Promise<number> {
-  const counters = tx.collection<{ _kvs: "counter"; token: number }>(LEASES);
-  const id = `counter/${digestOf(encodeUtf8(name))[0]}`;
-  const last = (await counters.get(id))?.token ?? 0;
-  const token = Math.max(last + 1, Math.min(Math.floor(wallMs) * 1000, 2 ** 52));
-  await counters.update(id, { _kvs: "counter", token }, { upsert: true });
-  return token;
+interface Counter {
+  readonly _kvs: "counter";
+  readonly token: number;
+}
+
+function nextToken(last: Counter | undefined, wallMs: number): number {
+  return Math.max((last?.token ?? 0) + 1, Math.min(Math.floor(wallMs) * 1000, 2 ** 52));
+}
+
+function counterIdOf(name: string): string {
+  return `counter/${digestOf(encodeUtf8(name))[0]}`;
 }
 
 function holderId(name: string): string {
@@ -438,10 +494,14 @@ function isSame(found: Heartbeat, other: Heartbeat | undefined): boolean {
   return other !== undefined && found.holder === other.holder && found.beat === other.beat;
 }
 
-function checkArguments(name: string, { signal }: LeaseOptions): void {
+function checkArguments(name: string, { holder, signal }: LeaseOptions): void {
   if (typeof name !== "string" || name === "" || utf8Length(name) > NAME_BYTES_MAX) {
     const message = `a lease name must be a string of 1 to ${NAME_BYTES_MAX} bytes, but got ${describeGiven(name)}`;
     throw badArgument("name", message);
+  }
+  if (holder !== undefined && (typeof holder !== "string" || utf8Length(holder) > NAME_BYTES_MAX)) {
+    const message = `"holder" must be a string of at most ${NAME_BYTES_MAX} bytes, but got ${describeGiven(holder)}`;
+    throw badArgument("holder", message);
   }
   if (signal !== undefined && typeof signal?.addEventListener !== "function")
     throw badArgument(

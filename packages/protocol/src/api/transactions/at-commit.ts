@@ -23,6 +23,7 @@ import { detached } from "../collections/collection-setup.ts";
 import { type Collection, ExecutorCollection } from "../collections/collection.ts";
 import {
   ExecutorKeyValue,
+  type IncrementOptions,
   type KeyOperation,
   type PutOptions,
   type VersionCondition,
@@ -39,6 +40,10 @@ export interface AtCommit {
   ): WritesAtCommit<Collection<T, Id>>;
   /** Stores a value under a key when the transaction commits. */
   put(key: Key, value: unknown, options?: PutOptions): void;
+  /** Adds an integer to a key's value when the transaction commits. */
+  increment(key: Key, amount?: number, options?: IncrementOptions): void;
+  /** Changes a key's expiry when the transaction commits. */
+  expire(key: Key, ttlMs: number | null, options?: VersionCondition): void;
   /** Removes a key when the transaction commits. */
   delete(key: Key, options?: VersionCondition): void;
   /** Applies puts and deletes when the transaction commits. */
@@ -105,6 +110,18 @@ export class NotingWrites implements AtCommit {
 
   put(key: Key, value: unknown, options?: PutOptions): void {
     this.#writes.note("put", undefined, (to) => new ExecutorKeyValue(to).put(key, value, options));
+  }
+
+  increment(key: Key, amount?: number, options?: IncrementOptions): void {
+    this.#writes.note("increment", undefined, (to) =>
+      new ExecutorKeyValue(to).increment(key, amount, options),
+    );
+  }
+
+  expire(key: Key, ttlMs: number | null, options?: VersionCondition): void {
+    this.#writes.note("expire", undefined, (to) =>
+      new ExecutorKeyValue(to).expire(key, ttlMs, options),
+    );
   }
 
   delete(key: Key, options?: VersionCondition): void {

@@ -17,11 +17,14 @@ import { Encoded, type RawEntry } from "../../data/encoded.ts";
 import type { HostedTransaction } from "../hosted-database.ts";
 import {
   ExecutorKeyValue,
+  type IncrementOptions,
   type KeyOperation,
   type KeyRangeOptions,
   type KeyScan,
   type KeyValue,
+  type PutOptions,
   type ValueEntry,
+  type VersionCondition,
 } from "../key-value.ts";
 import { adviseOnMisnamedCalls } from "../misnamed-calls.ts";
 import { checkCollectionName } from "../../base/names.ts";
@@ -52,7 +55,11 @@ export interface Savepoint {
  * `TXN_DEADLOCK` or `TXN_LOCK_TIMEOUT`. The transaction is then rolled back. Begin a new one, or
  * use `db.transaction`, which retries for you.
  */
-export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyValue, "scan"> {
+export interface Transaction
+  extends
+    AsyncDisposable,
+    HasCollections,
+    Pick<KeyValue, "scan" | "getMany" | "getEntries" | "increment" | "expire"> {
   /**
    * Identifies the transaction in error messages. In `db.transaction`, the id can change until the
    * first call has completed.
@@ -70,8 +77,9 @@ export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyVa
    * @example
    * ```ts
    * await db.transaction(async (tx) => {
-   *   const visits = (await tx.getForUpdate<number>("visits")) ?? 0;
-   *   tx.atCommit.put("visits", visits + 1);
+   *   const name = await tx.getForUpdate<string>("name");
+   *   tx.atCommit.put("name", name?.trim() ?? "");
+   *   tx.atCommit.increment("edits");
    * });
    * ```
    */
@@ -89,11 +97,7 @@ export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyVa
    */
   getForUpdate<V = DocumentValue>(key: Key): Promise<V | undefined>;
   /** Stores a value under a key. It takes the options of `db.kv.put`, but returns nothing. */
-  put(
-    key: Key,
-    value: unknown,
-    options?: { readonly ttlMs?: number; readonly ifVersion?: number },
-  ): Promise<void>;
+  put(key: Key, value: unknown, options?: PutOptions): Promise<void>;
   /** Removes a key and returns whether it existed. It takes `ifVersion`, like `db.kv.delete`. */
   delete(key: Key, options?: { readonly ifVersion?: number }): Promise<boolean>;
   /** Applies puts and deletes like `db.kv.batch`, but returns nothing. */
@@ -204,6 +208,20 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     return this.#kv.getEntry<V>(key, options);
   }
 
+  getMany<V = DocumentValue>(
+    keys: readonly Key[],
+    options?: ReadOptions,
+  ): Promise<(V | undefined)[]> {
+    return this.#kv.getMany<V>(keys, options);
+  }
+
+  getEntries<V = DocumentValue>(
+    keys: readonly Key[],
+    options?: ReadOptions,
+  ): Promise<(ValueEntry<V> | undefined)[]> {
+    return this.#kv.getEntries<V>(keys, options);
+  }
+
   async getForUpdateRaw(key: Uint8Array): Promise<RawEntry | undefined> {
     return this.executor.execute({ type: "getForUpdate", key: new Encoded(key) }, PLAIN);
   }
@@ -217,12 +235,16 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     return this.#kv.scan<V, K>(range);
   }
 
-  async put(
-    key: Key,
-    value: unknown,
-    options?: { readonly ttlMs?: number; readonly ifVersion?: number },
-  ): Promise<void> {
+  async put(key: Key, value: unknown, options?: PutOptions): Promise<void> {
     await this.#kv.put(key, value, options);
+  }
+
+  increment(key: Key, amount?: number, options?: IncrementOptions): Promise<number> {
+    return this.#kv.increment(key, amount, options);
+  }
+
+  expire(key: Key, ttlMs: number | null, options?: VersionCondition): Promise<boolean> {
+    return this.#kv.expire(key, ttlMs, options);
   }
 
   delete(key: Key, options?: { readonly ifVersion?: number }): Promise<boolean> {

@@ -15,6 +15,7 @@ import {
 } from "@kvs/codec/internal";
 import {
   type RawChange,
+  type RequestOf,
   type StreamOptions,
   type WatchQuery,
   type WatchRequest,
@@ -91,11 +92,13 @@ export async function encoderOf(
     return undefined;
   };
   const scope = {
-    database: request.type === "watch" ? run.database : undefined,
+    database: request.type === "watchAll" ? undefined : run.database,
     collection,
     withKeys: request.type === "watch" && request.withKeys,
     hide,
   };
+  if (request.type === "watchKeys")
+    return new KeyEventEncoder(scope, pass, request, documentsOf(run.database).rows.publishedTs);
   if (query.stream === undefined) return new EventEncoder(scope, pass);
   // The query is decoded exactly, so a version may have come as a `bigint` or a `Double`.
   const fromVersion = query.stream.fromVersion && Number(toPlain(query.stream.fromVersion));
@@ -231,6 +234,28 @@ export class EventEncoder {
     const [now, was] = rows.map((row) => (row && !isSeriesKey(key) ? sequenceOf(row) : 0));
     const sequence = now === 0 || now === was ? undefined : now;
     return [{ ...commit, type: told, collection, value, previous, ...(sequence && { sequence }) }];
+  }
+}
+
+/** Selects the changes of a range of keys. A dropped database deletes each of its keys, so it needs no event here. */
+class KeyEventEncoder extends EventEncoder {
+  readonly #range: RequestOf<"watchKeys">["range"];
+
+  /** A version beyond `publishedTs` comes from another store. It counts as 0, to which no log reaches back. */
+  constructor(scope: Scope, pass: Pass, request: RequestOf<"watchKeys">, publishedTs: number) {
+    const { range, afterVersion } = request;
+    const after = afterVersion !== undefined && afterVersion > publishedTs ? 0 : afterVersion;
+    super({ ...scope, withKeys: true }, pass, after === undefined ? undefined : after + 1);
+    this.#range = range;
+  }
+
+  override wanted(change: LoggedChange, place: Place): LoggedChange | undefined {
+    if (change.collection !== "" || change.key === undefined) return undefined;
+    const { from, to } = this.#range;
+    const key = keyOfRow(change.key);
+    if (from !== undefined && compareBytes(key, from) < 0) return undefined;
+    if (to !== undefined && compareBytes(key, to) >= 0) return undefined;
+    return super.wanted(change, place);
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Answers the requests `watch` and `watchAll`.
+ * Answers the requests `watch`, `watchKeys` and `watchAll`.
  *
  *   locate the token ─▶ read a step of the log ─▶ tell what the reader wants ─▶ answer
  *                          ▲                            │ nothing

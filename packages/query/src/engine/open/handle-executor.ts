@@ -9,6 +9,7 @@ import {
   type TransactionExecutor,
   handleClosed,
   isLive,
+  isWatch,
 } from "@kvs/protocol/internal";
 
 /** Transactions that have ended are forgotten once the list has this many, or twice as many as were open the last time. */
@@ -38,7 +39,7 @@ export class HandleExecutor implements DatabaseExecutor {
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (this.#isClosed) throw handleClosed();
-    if (request.type === "watch" || isLive(request) || request.type === "verify")
+    if (isWatch(request) || isLive(request) || request.type === "verify")
       return this.#watch(request, context);
     return this.#counted(this.#inner.execute(request, context));
   }

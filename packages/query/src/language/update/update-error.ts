@@ -9,10 +9,11 @@ import { type QueryErrorCode } from "../query-error.ts";
  * - `UPDATE_PATH_CONFLICT`: an update names the same field twice, or both a field and its parent, such as `a.b` and `a`.
  *   Keep only one of them. The same applies to the equality conditions in an upsert's filter.
  * - `UPDATE_WRONG_TYPE`: a field has the wrong type for the update, as with `$inc` on a string, or setting `a.b` when `a`
- *   is a number.
+ *   is a number. `kv.increment` throws it for a value that is not a safe integer.
  * - `UPDATE_NO_POSITION`: the update uses the positional `$`, but the filter matched no array element; add a condition on
  *   that array to the filter.
- * - `UPDATE_OVERFLOW`: the result of `$inc` or `$mul` does not fit in a 64-bit integer.
+ * - `UPDATE_OVERFLOW`: the result of `$inc` or `$mul` does not fit in a 64-bit integer, or that of `kv.increment` is not
+ *   a safe integer.
  * - `UPDATE_CHANGES_ID`: the update would change or remove `_id`; insert a new document and delete the old one.
  * - `UPDATE_TOO_LARGE`: the update would make a document too large, pad an array with too many nulls, or need too much work
  *   or memory. Split the update or the document.
