@@ -106,6 +106,7 @@ test("the rows that others ask for by name are there", () => {
       "server.put.1@redis",
       "server.put.64@redis",
       "server.put.512@redis",
+      "server.increment.64@redis",
       "server.roles-get.64@plain",
       "server.roles-put.64@plain",
       "server.audited-put.64@plain",

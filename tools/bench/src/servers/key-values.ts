@@ -21,6 +21,7 @@ const KEYS_FULL = 100_000;
 const KEYS_QUICK = 1000;
 /** What each key has. */
 export const VALUE: string = "v".repeat(100);
+const COUNTER = "counter";
 /** Steps over the keys in an order that looks random and comes to each of them: a large prime. */
 const STRIDE = 7_368_787;
 /** Keys of one request while the keys are put there. */
@@ -29,7 +30,8 @@ const LOAD_CALLERS = 512;
 
 /** What is asked of a server in one sample. */
 export interface KeyLoad {
-  readonly operation: "get" | "put";
+  /** All callers of `increment` add to one key. Only `kvsKeyValues` and Redis support it. */
+  readonly operation: "get" | "put" | "increment";
   readonly callers: number;
   readonly operations: number;
 }
@@ -246,6 +248,7 @@ export function kvsKeyValues(
       runLoad(load, pid, {
         get: (index) => kv.get(keyAt(index, keys)),
         put: (index) => kv.put(keyAt(index, keys), VALUE),
+        increment: () => kv.increment(COUNTER),
       }),
     close: async () => {
       await database.close();
@@ -278,6 +281,7 @@ export const openRedis: OpenKeyValues = async (context) => {
   const operations = {
     get: (index: number) => client.get(keyAt(index, keys)),
     put: (index: number) => client.set(keyAt(index, keys), VALUE),
+    increment: () => client.incr(COUNTER),
   };
   if (!isLoaded) await runCallers(LOAD_CALLERS, keys, operations.put);
   return {
@@ -323,8 +327,15 @@ async function startEtcd(
   const client = new EtcdClient(program, cluster.endpoints);
   return {
     note: `etcd ${cluster.version}, the newest that this Debian has, with its client in Go`,
-    run: async (load) => {
-      const answer = await client.sample({ ...load, keys, stride: STRIDE, value: VALUE });
+    run: async ({ operation, ...load }) => {
+      if (operation === "increment") throw new Error("etcd has no increment");
+      const answer = await client.sample({
+        ...load,
+        operation,
+        keys,
+        stride: STRIDE,
+        value: VALUE,
+      });
       return { value: answer.perSecond, p50: answer.p50Ms, p99: answer.p99Ms };
     },
     close: async () => {

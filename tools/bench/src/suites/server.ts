@@ -55,6 +55,7 @@ export const serverSuite: Suite = {
     rate("put", 1, 1500),
     rate("put", 64, 20_000),
     rate("put", 512, 50_000),
+    rate("increment", 64, 20_000),
     withRoles("get", 30_000),
     withRoles("put", 6000),
     auditedPuts(),
