@@ -160,7 +160,8 @@ function addRestoreCommand(
       refuseTwoSources(command);
       const hasFolder = command.getOptionValueSource("dataDir") === "cli";
       const folder = hasFolder ? { ...flags, isWritable: true } : undefined;
-      const target = { ...invocation, options: { ...invocation.options, folder } };
+      // Here `--at` is a moment of the backup, and not one at which to read the destination.
+      const target = { ...invocation, options: { ...invocation.options, folder, at: undefined } };
       return restoreCollection(target, flags.collection, flags as RestoreFlags);
     },
   );

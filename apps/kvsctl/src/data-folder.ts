@@ -76,9 +76,13 @@ export async function openFolder(flags: FolderFlags, access: FolderAccess): Prom
       const message = `${describeUse(flags.dataDir, found.node, error)}; stop it first, or ${otherWay}`;
       throw new CommandFailure(message, { cause: error });
     }));
-  if (isWritable) return folder;
-  const open = async (name: string): Promise<Database> =>
-    guardedDatabase(real, await folder.open(name), refuseWrites);
+  const open = async (name: string): Promise<Database> => {
+    if (!isWritable) return guardedDatabase(real, await folder.open(name), refuseWrites);
+    if (name !== CLUSTER_DATABASE) return folder.open(name);
+    throw new CommandFailure(
+      `the database name ${name} is reserved for the cluster; choose another name`,
+    );
+  };
   return { ...folder, open };
 }
 

@@ -258,7 +258,7 @@ describe("administration", () => {
     ]);
     expect(await lines("database", "list")).toEqual(["crm", "default"]);
     expect(await failure("database", "delete", "crm", "--yes")).toContain(
-      "selects the database default",
+      "the selected database is default",
     );
     expect(await failure("database", "delete", "crm", ...crm)).toContain(
       "pass --yes to delete the database",

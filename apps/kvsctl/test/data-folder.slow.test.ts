@@ -226,6 +226,12 @@ test("watch and find --tail follow a shared folder, and a closed folder is refus
   );
 });
 
+test("the database in which a server keeps its accounts cannot be written", async () => {
+  const { stderr } = await run("put", "a", "1", "--data-dir", "closed", "--database", "_cluster");
+
+  expect(stderr).toContain("_cluster is reserved for the cluster");
+});
+
 test("a pipeline with $out writes to the folder", async () => {
   await lines("aggregate", "people", '[{"$out":"copied"}]', "--data-dir", "closed");
 
@@ -238,12 +244,13 @@ test("backup restore --collection restores into a folder", async () => {
     backupTo: join(folder, "target"),
   });
   await db.collection("orders").insert({ _id: 1 });
-  await db.continuousBackup!.flush();
+  const { version } = await db.continuousBackup!.take();
+  await db.collection("orders").insert({ _id: 2 });
   await db.close();
   const inShop = ["--data-dir", "shop", "--database", "shop"];
 
   await lines(
-    ..."backup restore --from target --collection orders --into again".split(" "),
+    ...`backup restore --from target --at ${version} --collection orders --into again`.split(" "),
     ...inShop,
   );
 
