@@ -6,7 +6,7 @@ import {
   type KvsError,
   withoutCode,
 } from "@kvs/env/internal";
-import { retryAfterMsOf } from "@kvs/protocol/internal";
+import { retryAfterMsOf, withoutData } from "@kvs/protocol/internal";
 import { type Tagged, tagOf } from "./entity-tags.ts";
 import { statusOf } from "./errors.ts";
 import { FLAG, OBJECT, type Schema, TEXT, choice, described, output } from "./schema.ts";
@@ -68,7 +68,7 @@ export const ERROR: Schema = {
 
 export function errorMembers(error: KvsError): object {
   const { code, outcome, retryable, details } = error;
-  return { code, message: withoutCode(error), outcome, retryable, details };
+  return { code, message: withoutCode(error), outcome, retryable, details: withoutData(details) };
 }
 
 export function failure(error: KvsError): Reply {

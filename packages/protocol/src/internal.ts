@@ -80,7 +80,7 @@ export {
   WIRE_PATH,
 } from "./base/limits.ts";
 export { checkCollectionName, checkDatabaseName, foreignCollection } from "./base/names.ts";
-export { plainError } from "./base/plain-errors.ts";
+export { plainError, withoutData } from "./base/plain-errors.ts";
 export { handleClosed, protocolError, unlessForbidden } from "./base/protocol-error.ts";
 export { checkedClaims, decodeClaims } from "./data/document-rules.ts";
 export { EncodedKey, FOUND_LIMITS, keyBytes, objectOf } from "./data/encoded.ts";

@@ -9,7 +9,8 @@
  * Bun's engine follows only `await`, and loses the caller at each `catch` of a promise and at each promise that an async
  * function returns. So in Bun a call whose answer has to wait does record its stack.
  */
-import { KvsError } from "@kvs/env";
+import { type ErrorDetails, KvsError } from "@kvs/env";
+import { withoutData } from "../base/plain-errors.ts";
 import type { Executor, CallerContext } from "../executors/executor.ts";
 import type { AnswerTo, DataRequest } from "../requests/requests.ts";
 
@@ -21,24 +22,29 @@ const HAS_CALLER = Symbol("hasCaller");
 
 /**
  * The error with the stack of this place. Throw it from a `catch` of an async function that the application awaits. The
- * stack of any other error than a `KvsError` shows where a bug is, and stays.
+ * stack of any other error than a `KvsError` shows where a bug is, and stays. Every error leaves the API
+ * here, so this also removes stored values from its details.
  *
  * @param above The stack begins with the caller of this function.
  */
 export function withCallerStack(error: unknown, above: unknown = withCallerStack): unknown {
   if (!(error instanceof KvsError)) return error;
   // One error can fail many calls, as when a connection breaks. All but the first get a copy.
-  const own = HAS_CALLER in error ? copyOf(error) : error;
+  const details = withoutData(error.details);
+  const own = HAS_CALLER in error || details !== error.details ? copyOf(error, details) : error;
   Reflect.defineProperty(own, HAS_CALLER, { value: true });
   const v8 = Error as { captureStackTrace?(target: object, above: unknown): void };
   if (Object.isExtensible(own)) v8.captureStackTrace?.(own, above);
   return own;
 }
 
-function copyOf(error: KvsError): KvsError {
+function copyOf(error: KvsError, details: ErrorDetails): KvsError {
   const { stack: _stack, ...members } = Object.getOwnPropertyDescriptors(error);
   const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error) as object);
-  return Object.defineProperties(copy as KvsError, members);
+  return Object.defineProperties(copy as KvsError, {
+    ...members,
+    details: { ...members.details, value: details },
+  });
 }
 
 /**

@@ -36,3 +36,16 @@ export function plainError<E extends { readonly code: string; readonly details: 
   const { outcome, retryable } = error as unknown as KvsError;
   return new KvsError(code, text, { outcome, retryable, details }) as unknown as E;
 }
+
+/**
+ * The details that hold keys, ids or values of documents. They travel between the layers and the
+ * nodes, because the MongoDB gateway builds `keyValue` and `errInfo` from them.
+ */
+const DATA_DETAILS = /^(?:key|keyValue|keyPattern|document|errInfo)$/u;
+
+/** The details that an application gets, and may log. Returns its argument if that holds no data. */
+export function withoutData(details: ErrorDetails): ErrorDetails {
+  const entries = Object.entries(details);
+  const kept = entries.filter(([name]) => !DATA_DETAILS.test(name));
+  return kept.length === entries.length ? details : Object.fromEntries(kept);
+}

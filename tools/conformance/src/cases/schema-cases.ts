@@ -39,6 +39,46 @@ async function expectRefusals(things: Collection<object>): Promise<void> {
 
 export const SCHEMA_CASES: readonly ConformanceCase[] = [
   {
+    name: "the details of an error hold no value, key or id of a document",
+    async run(database) {
+      await database.createCollection("people", { validator: { age: { $not: { $lt: 0 } } } });
+      const people = database.collection("people");
+      await people.createIndex({ email: 1 }, { unique: true });
+      await people.createIndex({ a: 1, b: 1 });
+      await people.insertMany(
+        ["secret", "secret 2"].map((_id) => ({ _id, email: _id, kind: "secret" })),
+      );
+      const conflict = async (): Promise<void> => {
+        await using tx = await database.begin();
+        await tx.collection("people").get("secret");
+        await people.update("secret", { $set: { age: 1 } });
+        await tx.collection("people").update("secret", { $set: { age: 2 } });
+        await tx.commit();
+      };
+      const failures: readonly [string, () => Promise<unknown>][] = [
+        ["DUPLICATE_KEY", () => people.insert({ email: "secret" })],
+        ["DUPLICATE_ID", () => people.insert({ _id: "secret" })],
+        ["DUPLICATE_KEY", () => people.createIndex({ kind: 1 }, { unique: true })],
+        ["SCHEMA_VIOLATION", () => people.update("secret", { $set: { age: -1 } })],
+        ["INDEX_BAD_DOCUMENT", () => people.update("secret", { $set: { a: [1, 2], b: [1, 2] } })],
+        ["BULK_WRITE_FAILED", () => people.insertMany([{ email: "secret" }], { ordered: false })],
+        [
+          "DUPLICATE_ID",
+          () => people.aggregate([{ $set: { _id: "secret" } }, { $out: "copy" }]).toArray(),
+        ],
+        ["TXN_CONFLICT", conflict],
+      ];
+
+      for (const [code, fail] of failures) {
+        const error = await expectError(code, fail);
+        const { writeErrors = [] } = error as { writeErrors?: (typeof error)[] };
+        const values = [error, ...writeErrors].flatMap(({ details }) => Object.values(details));
+        for (const text of values.map(String))
+          assert.doesNotMatch(text + Buffer.from(text, "base64").toString(), /secret/u, code);
+      }
+    },
+  },
+  {
     name: "every write keeps the schema, through any handle and within a transaction",
     async run(database) {
       await database.collection("things", { schema }).insert({ _id: "a", n: 1 });

@@ -20,6 +20,7 @@ import {
   type PlacedId,
   hasModified,
 } from "../../requests/modify.ts";
+import { withoutData } from "../../base/plain-errors.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import { noFilter } from "../../requests/query-document.ts";
 import { refuseUndefined } from "./update-input.ts";
@@ -140,7 +141,7 @@ export class BulkWriteError<Id = string> extends KvsError<"BULK_WRITE_FAILED"> {
       },
     );
     this.result = bulkResult(answer);
-    this.writeErrors = writeErrors;
+    this.writeErrors = writeErrors.map((each) => ({ ...each, details: withoutData(each.details) }));
   }
 }
 

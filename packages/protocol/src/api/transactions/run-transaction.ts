@@ -134,8 +134,9 @@ function waitedForItself(error: unknown, { id }: Attempt): KvsError | undefined 
   const wait = error.code === "DEADLINE_EXCEEDED" ? error.cause : error;
   if (!isKvsError(wait, "TXN_LOCK_TIMEOUT") || wait.details["holder"] !== id) return undefined;
   const { code, outcome, details } = error;
+  const key = /a lock on (.+), held by/su.exec(wait.message)?.[1] ?? "a key"; // details hold no keys
   const message =
-    `transaction ${id} blocked itself: its body waited for a write to ${wait.details["key"]} ` +
+    `transaction ${id} blocked itself: its body waited for a write to ${key} ` +
     "that was made outside the transaction, while the transaction held the lock; " +
     "inside the body, use tx instead of the database: tx.put(…), tx.collection(…)" +
     (outcome === "none" ? "" : ". That write may still take effect");

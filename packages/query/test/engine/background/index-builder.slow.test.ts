@@ -543,7 +543,7 @@ test("a unique build finds a duplicate among many entries of an earlier pass", (
 
     const built = things.createIndex("u", { unique: true });
 
-    await expect(built).rejects.toMatchObject({ details: { key: "{u: 600}" } });
+    await expect(built).rejects.toThrow("{u: 600}");
   }));
 
 test.each<[string, object, unknown]>([
