@@ -15,8 +15,63 @@ const app = defineDatabase({
   queues: { mail: { schema: Order } },
 });
 const PARSED = { n: 2, state: "new" };
+const Customer = z.object({
+  email: z.email().toLowerCase(),
+  name: z.string().trim().min(1).default("unknown"),
+  token: z.string().default(() => "made"),
+  n: doubled.refine((n) => n !== 13).optional(),
+});
+const shop = defineDatabase({ collections: { customers: { schema: Customer } } });
 
 export const DEFINITION_CASES: readonly ConformanceCase[] = [
+  {
+    name: "every update of a typed handle runs the checks and normalizers of its fields, and no transform",
+    async run(database) {
+      const db = database.with(shop);
+      const customers = db.collection("customers");
+      const filter = { _id: await customers.insert({ email: "a@x.de" }) };
+      type Change = { $set: { email: string; name: string; n: number } };
+      const writes: ((update: Change) => Promise<unknown>)[] = [
+        (update) => customers.update(filter._id, update),
+        (update) => customers.updateOne(filter, update),
+        (update) => customers.updateMany(filter, update),
+        (update) => customers.findOneAndUpdate(filter, update),
+        (update) => customers.bulkWrite([{ updateOne: { filter, update } }]),
+        (update) => db.transaction((tx) => tx.collection("customers").updateOne(filter, update)),
+        (update) =>
+          db.transaction(async (tx) =>
+            tx.atCommit.collection("customers").updateOne(filter, update),
+          ),
+        ({ $set }) => customers.update(filter._id, { ...$set, token: "made" }),
+        ({ $set }) => customers.findOneAndReplace(filter, { ...$set, token: "made" }),
+      ];
+
+      for (const [n, write] of writes.entries()) {
+        const $set = { email: `C${n}@X.DE`, name: " Cy ", n };
+        await write({ $set });
+        await expectError("SCHEMA_VIOLATION", () => write({ $set: { ...$set, name: " " } }));
+        await expectError("SCHEMA_VIOLATION", () => write({ $set: { ...$set, n: 13 } }));
+        const stored = { ...filter, email: `c${n}@x.de`, name: "Cy", token: "made", n };
+        assert.deepEqual(await customers.findOne(filter), stored);
+      }
+    },
+  },
+  {
+    name: "an upsert of a typed handle inserts defaults and the normalized values of its filter",
+    async run(database) {
+      const customers = database.with(shop).collection("customers");
+      const options = { upsert: true, returnDocument: "after", projection: { _id: 0 } } as const;
+      const upsert = (n: number): Promise<unknown> =>
+        customers.findOneAndUpdate({ email: "C@X.DE" }, { $set: { n } }, options);
+      const inserted = { email: "c@x.de", name: "unknown", token: "made", n: 1 };
+
+      assert.deepEqual(await upsert(1), inserted);
+      await customers.updateMany({}, { $set: { name: "Cy" } });
+
+      assert.deepEqual(await upsert(2), { ...inserted, name: "Cy", n: 2 });
+      assert.equal(await customers.count(), 1);
+    },
+  },
   {
     name: "every insert of a typed handle applies defaults and transforms once, also within transactions",
     async run(database) {
@@ -45,7 +100,7 @@ export const DEFINITION_CASES: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "a typed handle keeps a given _id, and parses no replacement",
+    name: "a typed handle keeps a given _id, and transforms no replacement",
     async run(database) {
       const orders = database.with(app).collection("orders");
 

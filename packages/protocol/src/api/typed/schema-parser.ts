@@ -3,6 +3,7 @@ import { badArgument } from "../../base/arguments.ts";
 import { type StandardSchema, deriveSchema } from "../../data/standard-schema.ts";
 import { type RestoreLongs, longsOf } from "../collections/declared-longs.ts";
 import { checkDocumentInput } from "../collections/document-input.ts";
+import { type Issue, SchemaParts, type Validate, type Validated } from "./schema-parts.ts";
 
 /** Runs a Standard Schema in the client, which turns what a program gives into what is stored. */
 export class SchemaParser {
@@ -10,6 +11,7 @@ export class SchemaParser {
   readonly #owner: string;
   #namesId: boolean | undefined;
   #reads: { readonly longs: RestoreLongs | undefined } | undefined;
+  #structure: { readonly parts: SchemaParts | undefined } | undefined;
 
   /** @param owner Names the collection or the queue in messages. */
   constructor(schema: StandardSchema, owner: string) {
@@ -22,31 +24,40 @@ export class SchemaParser {
     return (this.#reads ??= { longs: longsOf(this.#schema) }).longs;
   }
 
+  /** Present if the schema's library lets KVS parse single fields. */
+  get parts(): SchemaParts | undefined {
+    return (this.#structure ??= { parts: SchemaParts.of(this.#schema) }).parts;
+  }
+
   /** @throws {KvsError} `SCHEMA_VIOLATION`; `BAD_OPTION` for an asynchronous schema. */
   parse(given: unknown, { index, isLenient = false }: ParseOptions = {}): unknown {
-    const result = (this.#schema["~standard"] as Validator).validate(given);
-    if ("then" in result) {
-      result.catch(() => undefined); // the error below is the one to report
-      // A write that waited for its schema would be overtaken by later ones, and even by the commit of its transaction.
-      const message =
-        `the schema of ${this.#owner} is asynchronous, or one of its functions threw an error; ` +
-        "run such checks yourself before the write";
-      throw badArgument("schema", message);
-    }
+    const result = this.settled((this.#schema["~standard"] as Validator).validate(given));
     if (result.issues === undefined) return result.value;
     if (isLenient) return given;
-    const [{ message, path: steps = [] } = { message: "it is invalid" }] = result.issues;
+    throw this.violation(result.issues, index);
+  }
+
+  /** The result of a validation. @throws {KvsError} `BAD_OPTION` if it is a promise. */
+  settled(result: ReturnType<Validate>): Validated {
+    if (!("then" in result)) return result;
+    result.catch(() => undefined); // the error below is the one to report
+    // A write that waited for its schema would be overtaken by later ones, and even by the commit of its transaction.
+    const message =
+      `the schema of ${this.#owner} is asynchronous, or one of its functions threw an error; ` +
+      "run such checks yourself before the write";
+    throw badArgument("schema", message);
+  }
+
+  /** @param index The position of the value in its list. */
+  violation(issues: readonly Issue[], index: number | undefined): KvsError {
+    const [{ message, path: steps = [] } = { message: "it is invalid" }] = issues;
     const path = Array.from(steps, (step) =>
       String(typeof step === "object" ? step.key : step),
     ).join(".");
     const what = index === undefined ? "the value" : `the item at index ${index}`;
     const text = `the schema of ${this.#owner} rejected ${what}: ${path && `${path}: `}${message}`;
     const details = { path, ...(index !== undefined && { index }) };
-    throw new KvsError("SCHEMA_VIOLATION", text, {
-      outcome: "none",
-      details,
-      cause: result.issues,
-    });
+    return new KvsError("SCHEMA_VIOLATION", text, { outcome: "none", details, cause: issues });
   }
 
   /** As `parse`. A schema that does not name `_id` would drop or refuse it, so the `_id` passes by such a schema. */
@@ -62,7 +73,7 @@ export class SchemaParser {
   }
 }
 
-interface ParseOptions {
+export interface ParseOptions {
   /** The position of the value in its list. */
   readonly index?: number | undefined;
   /** Whether a value that the schema refuses is returned as it is. Default: false. */
@@ -72,14 +83,7 @@ interface ParseOptions {
 /** What is read of the interface Standard Schema, version 1. */
 interface Validator {
   readonly vendor: string;
-  validate(
-    value: unknown,
-  ): Promise<unknown> | { readonly value?: unknown; readonly issues?: readonly Issue[] };
-}
-
-interface Issue {
-  readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[];
+  readonly validate: Validate;
 }
 
 interface SchemaNode extends Partial<Record<"allOf" | "anyOf" | "oneOf", readonly SchemaNode[]>> {

@@ -2,8 +2,8 @@
  * What `db.with(definition)` does at run time: it lays the parsing of new documents and jobs over a handle.
  *
  * 1. Nothing is sent. The handle learns the collections, and checks each before its first write (defined-setup.ts).
- * 2. A value is parsed once. An overlay calls the plain object under it, whose methods never see the overlay. Replacements
- *    are not parsed, since a document that was read has been transformed already.
+ * 2. A value is parsed once. An overlay calls the plain object under it, whose methods never see the overlay. Updates and
+ *    replacements skip transforms, since a document that was read has been transformed already (update-parser.ts).
  * 3. Parsing is synchronous, so writes keep the order of their calls.
  */
 import { quote } from "@kvs/env/internal";
@@ -15,13 +15,18 @@ import type { Declarations } from "../collections/declarations.ts";
 import type { Executor } from "../../executors/executor.ts";
 import { setUpDefined } from "./defined-setup.ts";
 import type { Database } from "../database.ts";
-import { type DatabaseDefinition, checkDefinition } from "./definition.ts";
+import {
+  type CollectionDefinition,
+  type DatabaseDefinition,
+  checkDefinition,
+} from "./definition.ts";
 import { listOf } from "../collections/document-input.ts";
 import type { Lease } from "../leases/lease.ts";
 import type { Job, JobHandler } from "../queues/queue-job.ts";
 import type { Queue, QueueWriter } from "../queues/queue.ts";
 import { SchemaParser } from "./schema-parser.ts";
 import type { Transaction } from "../transactions/transaction.ts";
+import { parseBulkUpdate, parsingUpdates } from "./update-parser.ts";
 import type { HasCollections } from "./typed-collection.ts";
 import type { BulkOperation, BypassOptions } from "../collections/write-options.ts";
 
@@ -87,7 +92,7 @@ class Overlays {
   #parsing(name: string, plain: Collection<object>): Collection<object> {
     const parser = this.#documentParsers.get(name);
     if (parser === undefined) return plain;
-    return parsingCollection(plain, parser, this.#collections[name]!.validationAction === "warn");
+    return parsingCollection(plain, parser, this.#collections[name]!);
   }
 
   transaction(tx: Transaction): Transaction {
@@ -192,14 +197,18 @@ function parsersOf(
 function parsingCollection(
   plain: Collection<object>,
   parser: SchemaParser,
-  onlyWarns: boolean,
+  { validationAction, validationLevel }: CollectionDefinition,
 ): Collection<object> {
+  const onlyWarns = validationAction === "warn";
+  // Only the database knows whether a document is invalid already, and so may get any update.
+  const mayStoreInvalid = onlyWarns || validationLevel === "moderate";
   const parse = (document: unknown, options?: BypassOptions, index?: number): object =>
     parser.parseDocument(document, {
       index,
       isLenient: onlyWarns || options?.bypassValidation === true,
     });
   return overlay(plain, {
+    ...parsingUpdates(plain, parser, mayStoreInvalid),
     insert: async (document, ...rest) => await plain.insert(parse(document), ...rest),
     insertOne: async (document, options) =>
       await plain.insertOne(parse(document, options), options),
@@ -210,7 +219,9 @@ function parsingCollection(
     async bulkWrite(list, options) {
       const operations = listOf("bulkWrite", list).map((each, at): BulkOperation<object> => {
         const insertOne = (each as { insertOne?: { document?: object } } | undefined)?.insertOne;
-        if (insertOne?.document === undefined) return each;
+        const isLenient = mayStoreInvalid || options?.bypassValidation === true;
+        if (insertOne?.document === undefined)
+          return parseBulkUpdate(parser, each, { index: at, isLenient });
         return {
           ...each,
           insertOne: { ...insertOne, document: parse(insertOne.document, options, at) },
