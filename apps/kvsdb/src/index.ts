@@ -145,6 +145,12 @@ export async function resolveAcross(
   return (await loadProtocol()).resolveAcross(databases);
 }
 
+/** A dry run of `migrate`, which changes nothing, and returns what `migrate` would do. */
+export function migrate(
+  database: Protocol.AnyDatabase,
+  definition: Protocol.DatabaseDefinition,
+  options: Protocol.MigrateOptions & { readonly dryRun: true },
+): Promise<Protocol.MigrationPlan>;
 /**
  * Stores the schemas and indexes of a definition, and runs its new migrations. Call it at every
  * startup. If several processes call it at once, one does the work and the others wait.
@@ -157,6 +163,11 @@ export async function resolveAcross(
  * const db = handle.with(app);
  * ```
  */
+export function migrate(
+  database: Protocol.AnyDatabase,
+  definition: Protocol.DatabaseDefinition,
+  options?: Protocol.MigrateOptions,
+): Promise<Protocol.MigrateResult>;
 export async function migrate(
   database: Protocol.AnyDatabase,
   definition: Protocol.DatabaseDefinition,
@@ -292,7 +303,9 @@ export {
   type IndexAdvice,
   type ClusterMember,
   type ClusterStatus,
+  type CollectionPlan,
   type MigrateOptions,
+  type MigrationPlan,
   type MigrateResult,
   type MigrationProgress,
   type MigrationStatus,

@@ -90,6 +90,7 @@ export {
   migrationStatus,
   undeclare,
 } from "./api/migrations/migrate.ts";
+export type { CollectionPlan, MigrationPlan } from "./api/migrations/migration-plan.ts";
 export type { MigrationProgress, MigrationStatus } from "./api/migrations/migration-record.ts";
 export type { Migration, MigrationStep, WalkOptions } from "./api/migrations/migration.ts";
 export { type Backups, type AnyDatabase, type Database, ExecutorDatabase } from "./api/database.ts";

@@ -173,7 +173,7 @@ export {
   requestFormat,
   requestKind,
 } from "./requests/requests.ts";
-export { REPORTED_VIOLATIONS_MAX, decodeRules } from "./requests/schema-rules.ts";
+export { type NextSchema, REPORTED_VIOLATIONS_MAX, decodeRules } from "./requests/schema-rules.ts";
 export { searchRequest } from "./requests/search.ts";
 export { compactStore } from "./requests/store-requests.ts";
 export type { Target } from "./requests/targets.ts";

@@ -38,6 +38,8 @@ export interface CheckSchemaRequest {
   readonly rules: Encoded;
   /** `next` of the answer before; `undefined`: from the first document. */
   readonly from: Uint8Array | undefined;
+  /** Encoded `FieldDefaults`, with which the documents are checked if every node can fill them in. */
+  readonly defaults?: Uint8Array | undefined;
 }
 
 export interface SchemaAnswers {
@@ -109,7 +111,7 @@ export const SCHEMA_ROWS: RequestRows<{
       result: unlessChanged,
     },
     onRepeat: REPEAT_AS_CHANGED,
-    fields: 7,
+    fields: 9,
     write(frame, { collection, declared, rules, validator, documentRules }) {
       frame.text(collection);
       frame.uintIfAny(declared?.revision);
@@ -118,6 +120,8 @@ export const SCHEMA_ROWS: RequestRows<{
       frame.bytesIfAny(validator?.bytes);
       frame.bool(declared?.hasRules === true);
       frame.bytesIfAny(documentRules?.bytes);
+      frame.bytesIfAny(declared?.defaults);
+      frame.bytesIfAny(declared?.next);
     },
     read(reader) {
       const [collection, revision, isMigrating] = [
@@ -130,10 +134,17 @@ export const SCHEMA_ROWS: RequestRows<{
       );
       const [hasRules, encoded] = [reader.boolIfAny(), reader.bytesIfAny()];
       const documentRules = encoded && new Encoded(encoded);
+      const [defaults, next] = [reader.bytesIfAny(), reader.bytesIfAny()];
+      const schemas = { ...(defaults && { defaults }), ...(next && { next }) };
       const declared =
         revision === undefined
           ? undefined
-          : { revision, ...(isMigrating && { isMigrating }), ...(hasRules && { hasRules }) };
+          : {
+              revision,
+              ...(isMigrating && { isMigrating }),
+              ...(hasRules && { hasRules }),
+              ...schemas,
+            };
       return { type: "declare", collection, declared, rules, validator, documentRules };
     },
     answer: FLAG,
@@ -156,17 +167,19 @@ export const SCHEMA_ROWS: RequestRows<{
     access: "read",
     scope: "data",
     targets: [{ scope: "collection" }],
-    fields: 3,
-    write(frame, { collection, rules, from }) {
+    fields: 4,
+    write(frame, { collection, rules, from, defaults }) {
       frame.text(collection);
       frame.bytes(rules.bytes);
       frame.bytesIfAny(from);
+      frame.bytesIfAny(defaults);
     },
     read: (reader) => ({
       type: "checkSchema",
       collection: reader.text(),
       rules: readValue(reader),
       from: reader.bytesIfAny(),
+      defaults: reader.bytesIfAny(),
     }),
     answer: SCHEMA_CHECK,
   },

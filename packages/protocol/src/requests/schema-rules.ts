@@ -50,6 +50,32 @@ export interface Declaration {
   readonly isMigrating?: true;
   /** Set if the definition has access rules for the collection, which `setRules` cannot replace. */
   readonly hasRules?: true;
+  /** The encoded defaults that the database fills in. */
+  readonly defaults?: Uint8Array;
+  /**
+   * The encoded schema that a migration leads to. While it is present, the database accepts the
+   * documents that match either this schema or the stored one.
+   */
+  readonly next?: Uint8Array;
+}
+
+/** What `Declaration.next` encodes. */
+export interface NextSchema {
+  /** Encoded `SchemaRules`. */
+  readonly rules?: Uint8Array | undefined;
+  /** Encoded `ValidatorOptions`. */
+  readonly validator?: Uint8Array | undefined;
+  /** Encoded `FieldDefaults`. */
+  readonly defaults?: Uint8Array | undefined;
+}
+
+/** What `Declaration.defaults` encodes: a JSON Schema that requires the fields with a constant default. */
+export interface FieldDefaults {
+  readonly default?: unknown;
+  readonly required?: readonly string[] | undefined;
+  readonly properties?: Readonly<Record<string, FieldDefaults>> | undefined;
+  readonly additionalProperties?: FieldDefaults | undefined;
+  readonly items?: FieldDefaults | undefined;
 }
 
 /** A report of the stored documents that violate a schema. */
@@ -130,11 +156,13 @@ export async function checkAgainst<Id>(
   executor: Executor,
   collection: string,
   rules: Encoded,
+  defaults?: Uint8Array,
 ): Promise<SchemaReport<Id>> {
   const report = { checkedCount: 0, invalidCount: 0, violations: [] as ReportedViolation<Id>[] };
   let from: Uint8Array | undefined;
   do {
-    const part = await executor.execute({ type: "checkSchema", collection, rules, from }, PLAIN);
+    const request = { type: "checkSchema", collection, rules, from, defaults } as const;
+    const part = await executor.execute(request, PLAIN);
     report.checkedCount += part.checkedCount;
     report.invalidCount += part.invalidCount;
     for (const each of part.violations.slice(

@@ -322,7 +322,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   checkSchema(request: RequestOf<"checkSchema">): Promise<Answers["checkSchema"]> {
-    return checkSchema(this.documents.source(request.collection), request);
+    const defaults = this.documents.catalogs.fillsDefaults ? request.defaults : undefined;
+    return checkSchema(this.documents.source(request.collection), { ...request, defaults });
   }
 
   adviseRules(request: RequestOf<"adviseRules">): Promise<Answers["adviseRules"]> {

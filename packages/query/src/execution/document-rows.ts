@@ -211,14 +211,28 @@ export class DocumentRows {
   }
 
   /** What `mutationsFor` takes for a write of this collection. @param replaces Whether the write replaces whole documents. */
-  target(collection: StoredCollection, replaces = false): CollectionRows {
+  target(
+    collection: StoredCollection,
+    replaces = false,
+    update?: CollectionRows["update"],
+  ): CollectionRows {
     const { rows, catalogs, part } = this;
     const { space } = collection;
     const requireNamed = (): void => this.resolver.requireUnchanged(collection);
     const bypassesValidation = this.#bypassesValidation;
     const marksReplaced = replaces && this.#spaces.isLogging;
     const ruled = this.ruling && this.#ruled(collection.name, space);
-    return { space, rows, catalogs, requireNamed, bypassesValidation, marksReplaced, part, ruled };
+    return {
+      space,
+      rows,
+      catalogs,
+      requireNamed,
+      bypassesValidation,
+      marksReplaced,
+      part,
+      ruled,
+      update,
+    };
   }
 
   /** The update for one document. While the change log is on, it notes the paths that it changes. */

@@ -33,7 +33,7 @@ import type { DocumentRows } from "./document-rows.ts";
 import { FoundKeys, tooLarge } from "./found-keys.ts";
 import type { Modifier, ModifyCall, TransactionBody } from "./modify-call.ts";
 import { Total } from "./modify-total.ts";
-import { mutationsFor } from "./mutations-for.ts";
+import { type CollectionRows, asStored, mutationsFor } from "./mutations-for.ts";
 import { QueryExecution } from "./query-execution.ts";
 import type { WriteOperation } from "./write-operation.ts";
 
@@ -157,12 +157,16 @@ export class ModifyRows implements Modifier {
     return found.chunks();
   }
 
+  #target({ documents, operation }: Batch): CollectionRows {
+    return documents.target(this.collection, operation.given.type === "replace", operation);
+  }
+
   /** Locks documents, and writes those that match then. */
   #write(batch: Batch): Promise<ModifyAnswer> {
     const { documents, operation, keys, isWithin = false, place } = batch;
     const call = this.#call;
     const { context } = call;
-    const target = documents.target(this.collection, operation.given.type === "replace");
+    const target = this.#target(batch);
     const isCounted = isWithin && operation.given.isMany === true;
     let answer: ModifyAnswer = {};
     let changedBytes = 0;
@@ -220,7 +224,7 @@ export class ModifyRows implements Modifier {
       }
       documents.part?.requireRoom(changes.length, bytes);
       matched++;
-      const change = yield* awaited(this.#changeOf(operation, key, row));
+      const change = yield* awaited(this.#asReturned(batch, this.#changeOf(operation, key, row)));
       returned = this.#toReturn(key, row.value, change);
       if (change === undefined) continue;
       changes.push(change);
@@ -272,6 +276,15 @@ export class ModifyRows implements Modifier {
     });
   }
 
+  /** A document that is returned after the write needs its defaults before `mutationsFor` adds them. */
+  #asReturned(
+    batch: Batch,
+    changing: Soon<DocumentChange | undefined>,
+  ): Soon<DocumentChange | undefined> {
+    if (this.#call.request.returns !== "after") return changing;
+    return andThen(changing, (change) => change && asStored(this.#target(batch), change));
+  }
+
   #toReturn(
     key: Uint8Array,
     before: Uint8Array,
@@ -286,23 +299,27 @@ export class ModifyRows implements Modifier {
 
   /** The only document that could match is absent, or fails the filter. An upsert inserts it, unless its key is taken. */
   async #evaluateUnmatched(
-    { operation, keys }: Batch,
+    batch: Batch,
     isTaken: boolean,
     changes: DocumentChange[],
   ): Promise<ModifyAnswer> {
+    const { operation, keys } = batch;
     const call = this.#call;
     const none = await operation.nothingFound();
     const update = await operation.update();
     if (operation.given.upsert !== true || update === undefined) return none;
     const value = await this.#rowOf(1, await update.upsert(call.updateContext()));
     this.#takeGrown(operation, 0, value);
-    const made = storedDocument(keys[0]!, value);
-    const id = idOf(made);
+    const id = idOf(storedDocument(keys[0]!, value));
     checkedIdKey(id);
     if (isTaken) throw duplicateId(this.collection.name, id);
-    changes.push({ type: "put", key: keys[0]!, value, before: undefined });
-    const document =
-      call.request.returns === "after" ? await call.project(operation, made) : undefined;
+    const given = { type: "put", key: keys[0]!, value, before: undefined } as const;
+    const isReturned = call.request.returns === "after";
+    const change = isReturned ? await asStored(this.#target(batch), given) : given;
+    changes.push(change);
+    const document = isReturned
+      ? await call.project(operation, this.#toReturn(given.key, value, change)!)
+      : undefined;
     return { upserted: [[0, id]], document };
   }
 

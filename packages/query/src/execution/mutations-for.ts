@@ -1,4 +1,4 @@
-import { assert } from "@kvs/env/internal";
+import { type Soon, andThen, assert } from "@kvs/env/internal";
 import { type RowWitness } from "@kvs/protocol";
 import { type DependentWrite, type Evaluation, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../rows/change-log-rows.ts";
@@ -8,6 +8,8 @@ import { PendingWrites } from "../indexes/packed/pending-writes.ts";
 import { REPLACEMENT_NOTE } from "../language/update/update-trace.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
+import { isAccepted } from "../indexes/collection-schema.ts";
+import { withDefaults } from "./declared-defaults.ts";
 import { OrderedWrite } from "./ordered-writes.ts";
 import type { RuledCollection } from "./ruled-collection.ts";
 import { versionedChanges } from "./versioned-changes.ts";
@@ -20,6 +22,8 @@ export interface CollectionRows {
   /** Throws `COLLECTION_MOVED` if the name no longer stands for what the write has found. Absent for work that uses no name. */
   readonly requireNamed?: () => void;
   readonly bypassesValidation?: boolean;
+  /** Tells whether an update may remove fields on purpose, which their defaults must not undo. */
+  readonly update?: { readonly mayRemoveFields: boolean } | undefined;
   /** Present for a ruled caller. */
   readonly ruled?: RuledCollection | undefined;
   /** Whether the change log is to report these changes as replacements rather than as updates. */
@@ -48,15 +52,30 @@ export function mutationsFor(
     target.requireNamed?.();
     return changes;
   }
-  return target.ruled === undefined ? withCatalog(target, changes) : ifAllowed(target, changes);
+  const catalog = catalogForWrite(target);
+  if (catalog instanceof Promise) return catalog.then(() => mutationsFor(target, changes));
+  const filled = withDefaults(target, catalog, changes);
+  return filled instanceof Promise
+    ? filled.then((all) => ifAllowed(target, catalog, all))
+    : ifAllowed(target, catalog, filled);
 }
 
-async function ifAllowed(
+/** A change as `mutationsFor` will store it, for a write that returns its document. */
+export function asStored(target: CollectionRows, change: DocumentChange): Soon<DocumentChange> {
+  const filling = andThen(catalogForWrite(target), (catalog) =>
+    withDefaults(target, catalog, [change]),
+  );
+  return andThen(filling, ([filled]) => filled!);
+}
+
+/** The rules see the documents with their defaults. */
+function ifAllowed(
   target: CollectionRows,
+  catalog: Catalog,
   changes: readonly DocumentChange[],
-): Promise<Evaluation> {
-  await target.ruled!.requireAllowed(changes);
-  return withCatalog(target, changes);
+): Evaluation | Promise<Evaluation> {
+  if (target.ruled === undefined) return withCatalog(target, catalog, changes);
+  return target.ruled.requireAllowed(changes).then(() => withCatalog(target, catalog, changes));
 }
 
 /** The catalog that a write of this collection has to follow. */
@@ -66,10 +85,9 @@ function catalogForWrite({ rows, catalogs, space }: CollectionRows): Catalog | P
 
 function withCatalog(
   target: CollectionRows,
+  catalog: Catalog,
   changes: readonly DocumentChange[],
 ): Evaluation | Promise<Evaluation> {
-  const catalog = catalogForWrite(target);
-  if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
   target.requireNamed?.();
   assert(catalog.series === undefined, "a time series has no rows of documents");
   const derive = (): Evaluation | Promise<Evaluation> =>
@@ -122,13 +140,29 @@ async function withOrder(
 
 async function enforce(
   { rows, catalogs, ruled }: CollectionRows,
-  { schemas, entry }: Catalog,
+  { schemas, entry, next }: Catalog,
   changes: readonly DocumentChange[],
 ): Promise<void> {
   // A running application must be able to update the documents that a migration has not reached yet. A ruled caller could
   // put anything into them, and so make the migration fail.
   const isModerate = entry.declared?.isMigrating === true && ruled === undefined;
-  for (const each of schemas) await each.enforce(changes, rows, catalogs.trace, isModerate);
+  const checked = next ? await withoutMigrated(next.schemas, changes, rows) : changes;
+  for (const each of schemas) await each.enforce(checked, rows, catalogs.trace, isModerate);
+}
+
+/** The changes whose documents do not match the schemas that a migration leads to. */
+async function withoutMigrated(
+  schemas: Catalog["schemas"],
+  changes: readonly DocumentChange[],
+  rows: RowAccess,
+): Promise<DocumentChange[]> {
+  const others: DocumentChange[] = [];
+  for (const change of changes) {
+    await rows.budget.wait();
+    if (change.type === "put" && !(await isAccepted(schemas, change.key, change.value, rows)))
+      others.push(change);
+  }
+  return others;
 }
 
 function withoutIndexes(

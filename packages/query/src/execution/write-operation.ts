@@ -1,11 +1,13 @@
 import {
   ByteWriter,
   type DocumentValue,
+  MemberNames,
   MemberWalk,
   type Turns,
   decodeExact,
   decodeExactSoon,
   isDocument,
+  isEncodedObject,
   isShortDocument,
   memberOf,
   prependMember,
@@ -42,6 +44,8 @@ import { type QueryPlan, planOf } from "../plans/query-plan.ts";
 import { soleId } from "./short-queries.ts";
 
 const COUNTED_LIMITS = { ...CHANGE_LIMITS, valuesMax: QUERY_VALUES_MAX };
+const CHANGE = new MemberNames(new Set(["change"]));
+const REMOVING = new MemberNames(new Set(["$unset", "$rename"]));
 
 /** An update, replacement or removal of the documents that a query finds, checked and compiled. */
 export class WriteOperation {
@@ -113,6 +117,16 @@ export class WriteOperation {
   /** The query that finds the documents to write. It has no projection, and a limit of one unless the operation writes many. */
   get plan(): QueryPlan {
     return (this.#plan ??= planOf({ filter: { _id: this.id } }));
+  }
+
+  /** Whether the operation is a pipeline, or has `$unset` or `$rename`. Ask only after `update` has succeeded. */
+  get mayRemoveFields(): boolean {
+    const { type, content } = this.given;
+    if (type !== "update") return false;
+    const walk = new MemberWalk(content!, CHANGE);
+    walk.find();
+    if (!isEncodedObject(content!, walk.from)) return true;
+    return new MemberWalk(content!, REMOVING, walk.from).find() === "found";
   }
 
   /** What the answer calls the documents that it changes. */

@@ -1,5 +1,6 @@
 import {
   type DocumentObject,
+  FORMAT_25,
   type MemberNames,
   decodeExact,
   encodeDocument,
@@ -30,7 +31,8 @@ import { type RowStore } from "../rows/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../rows/rows.ts";
 import { ChoiceCache } from "../plans/choice-cache.ts";
 import { CollectionCaches } from "./collection-caches.ts";
-import { CollectionSchema } from "./collection-schema.ts";
+import { CollectionSchema, type NextDemands, compileNext } from "./collection-schema.ts";
+import { Defaults } from "../language/schema/defaults.ts";
 import { ID_INDEX, compileIndex } from "./index-definition.ts";
 import { namesOf } from "./indexed-members.ts";
 import type { Index, IndexPlanner, NamedDefinition } from "./index-kind.ts";
@@ -138,6 +140,8 @@ export class Catalog extends ManyFields {
   isCurrent = false;
   #schemas: readonly CollectionSchema[] | undefined;
   #rules: CompiledRules | undefined;
+  #defaults: Defaults | undefined;
+  #next: NextDemands | undefined;
 
   constructor(space: number, row: VersionedValue | undefined) {
     super();
@@ -168,6 +172,17 @@ export class Catalog extends ManyFields {
 
   get rules(): CompiledRules | undefined {
     return (this.#rules ??= this.entry.rules && new CompiledRules(this.entry.rules));
+  }
+
+  get defaults(): Defaults | undefined {
+    const encoded = this.entry.declared?.defaults;
+    return encoded && (this.#defaults ??= Defaults.of(encoded));
+  }
+
+  /** Present while a migration lets documents match either `schemas` or these. */
+  get next(): NextDemands | undefined {
+    const encoded = this.entry.declared?.next;
+    return encoded && (this.#next ??= compileNext(encoded, this.entry.options));
   }
 
   /** Its schema and its validator. They are compiled at the first write: queries do not need them. */
@@ -249,6 +264,11 @@ export class Catalogs extends ManyFields {
     this.backlogs = new Backlogs(rows);
     this.sequences = new Sequences(rows);
     this.versions = new VersionFloors(rows, listedOf);
+  }
+
+  /** Whether every node that may lead fills in defaults. Release 0.2.0 ignores them. */
+  get fillsDefaults(): boolean {
+    return this.#rows.format >= FORMAT_25;
   }
 
   /** Gets the warnings of schemas. */

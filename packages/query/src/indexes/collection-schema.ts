@@ -1,5 +1,6 @@
 import {
   type DocumentValue,
+  decodeExact,
   decodeExactAt,
   decodeExactInto,
   decodeExactListedInTurns,
@@ -8,8 +9,12 @@ import {
 } from "@kvs/codec/internal";
 import { KvsError, type Soon, type Trace, isKvsError } from "@kvs/env";
 import {
+  CATALOG_OPTIONS,
   type CreateCollectionOptions,
+  Encoded,
+  type NextSchema,
   type ValidatorOptions,
+  decodeOptions,
   decodeRules,
   protocolError,
 } from "@kvs/protocol/internal";
@@ -21,6 +26,7 @@ import { parseFilter } from "../language/filter/parse-filter.ts";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
 import { type SchemaViolation, compileSchema } from "../language/schema/compile-schema.ts";
+import { Defaults } from "../language/schema/defaults.ts";
 import { errInfoOf } from "../language/schema/err-info.ts";
 import { Validator, type ValidatorDependencies } from "../language/schema/validator.ts";
 import { type DocumentChange } from "../rows/write-parts.ts";
@@ -113,9 +119,16 @@ export class CollectionSchema {
     return isModerate || this.#rules.validationLevel === "moderate" ? before : undefined;
   }
 
-  /** The first rule that a document breaks. One that cannot be checked within the bounds breaks the rule `limit`. */
-  check(document: StoredDocument, deps: CheckDependencies): Soon<Found> {
-    return testStored(document, deps, this.#test);
+  /**
+   * The first rule that a document breaks. One that cannot be checked within the bounds breaks the rule `limit`.
+   *
+   * @param defaults Are filled in before the check.
+   */
+  check(document: StoredDocument, deps: CheckDependencies, defaults?: Defaults): Soon<Found> {
+    if (defaults === undefined) return testStored(document, deps, this.#test);
+    return testStored(document, deps, (value, bytes) =>
+      this.#test(defaults.fill(value, undefined, false), bytes, deps),
+    );
   }
 
   async #refusal(
@@ -138,7 +151,45 @@ export class CollectionSchema {
   }
 }
 
-function testStored<T>(document: StoredDocument, deps: CheckDependencies, test: Test<T>): Soon<T> {
+/** What a migration leads to: `Declaration.next`, compiled. */
+export interface NextDemands {
+  readonly schemas: readonly CollectionSchema[];
+  readonly defaults: Defaults | undefined;
+}
+
+/** @param options Those of the collection, whose collation applies. @throws {KvsError} if a part is invalid. */
+export function compileNext(encoded: Uint8Array, options?: CreateCollectionOptions): NextDemands {
+  const { rules, validator, defaults } = (decodeExact(encoded) ?? {}) as NextSchema;
+  if ([rules, validator, defaults].some((each) => each && !(each instanceof Uint8Array)))
+    throw protocolError("PROTOCOL_BAD_REQUEST", "the parts of a next schema must be bytes");
+  const asked = validator ? decodeOptions(new Encoded(validator), CATALOG_OPTIONS.declare) : {};
+  checkValidator(asked);
+  const collation = options?.collation && { collation: options.collation };
+  const schemas = [
+    rules && CollectionSchema.of(rules),
+    CollectionSchema.ofValidator({ ...asked, ...collation }),
+  ].filter((each) => each !== undefined);
+  return { schemas, defaults: defaults && Defaults.of(defaults) };
+}
+
+/** Whether the document in a row breaks no rule of these schemas. */
+export async function isAccepted(
+  schemas: readonly CollectionSchema[],
+  key: Uint8Array,
+  row: Uint8Array,
+  deps: CheckDependencies,
+): Promise<boolean> {
+  for (const schema of schemas)
+    if ((await schema.check(storedDocument(key, row), deps)) !== undefined) return false;
+  return true;
+}
+
+/** Calls `test` with the exact document. A long one is decoded over several turns. */
+export function testStored<T>(
+  document: StoredDocument,
+  deps: CheckDependencies,
+  test: Test<T>,
+): Soon<T> {
   const { id, data } = document;
   if (!isShortDocument(data.length, deps.budget)) return testLong(document, deps, test);
   return test(

@@ -98,11 +98,12 @@ function shownCollection(
   rights: Rights,
   { name, id, options, declared, rules, sizes }: CollectionDescription,
 ): CollectionDescription {
+  const { defaults: _defaults, next: _next, ...stage } = declared ?? { revision: 0 };
   return {
     name,
     id,
     options: rights.allows("schema", name) ? options : {},
-    ...(declared !== undefined && { declared }),
+    ...(declared !== undefined && { declared: rights.allows("schema", name) ? declared : stage }),
     ...(rules !== undefined && rights.allows("schema", name) && { rules }),
     ...(sizes !== undefined && rights.knowsSizeOf(name) && { sizes }),
   };

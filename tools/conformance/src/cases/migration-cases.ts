@@ -10,6 +10,7 @@ import {
   migrate,
   migrationStatus,
 } from "@kvs/protocol";
+import * as z from "zod";
 import { type ConformanceCase } from "../conformance-case.ts";
 import { expectError } from "../expect-error.ts";
 
@@ -58,7 +59,112 @@ const LATE_WRITES: readonly [RequestType, (database: Database) => Promise<unknow
   ["createIndex", async () => {}], // `migrate` sends it for the declared index
 ];
 
+const Line = z.object({ sku: z.string() });
+const Order = z.object({ n: z.int(), lines: z.array(Line) });
+const RUNNING = { collections: { orders: { schema: Order } } };
+const PricedOrder = Order.extend({
+  currency: z.string().default("EUR"),
+  lines: z.array(Line.extend({ rebate: z.bigint().default(0n) })),
+});
+
+function releaseWith(schema: object, migration: Partial<Migration> = {}): DatabaseDefinition {
+  return { collections: { orders: { schema } }, migrations: [{ name: "price", ...migration }] };
+}
+
+/**
+ * Migrates to `next`. Before each request of `migrate` outside of its transactions, and at the end,
+ * the running release writes in every way. So these writes meet each state in which a process can die.
+ *
+ * @returns The error of `migrate`, if it has failed.
+ */
+async function migrateBesideRunning(
+  database: Database,
+  next: DatabaseDefinition,
+): Promise<unknown> {
+  const orders = database.with(RUNNING).collection("orders");
+  const failures: unknown[] = [];
+  const write = async (): Promise<void> => {
+    const order = { n: 1, lines: [{ sku: "a" }] };
+    const id = await orders.insert(order);
+    await orders.update(id, { $push: { lines: { sku: "b" } } });
+    await orders.update("first", order, { upsert: true });
+  };
+  const { name, environment, executor: inner } = database as ExecutorDatabase;
+  const executor: DatabaseExecutor = {
+    begin: (options) => inner.begin(options),
+    execute(request, context) {
+      if (!/^(?:declare|checkSchema|modify|createIndex)$/u.test(request.type))
+        return inner.execute(request, context);
+      const written = write().catch((error: unknown) => failures.push(error));
+      return written.then(() => inner.execute(request, context)) as never;
+    },
+  };
+  const { clock, random } = environment;
+  const beside = new ExecutorDatabase(name, { clock, random, executor, close: async () => {} });
+  await migrate(database, RUNNING, LONG);
+  await write();
+  const error = await migrate(beside, next, LONG).then(
+    () => undefined,
+    (thrown: unknown) => thrown,
+  );
+  await migrate(database, RUNNING, LONG);
+  await write();
+  assert.deepEqual(failures, []);
+  return error;
+}
+
+const FAILING_RELEASES: Readonly<Record<string, DatabaseDefinition>> = {
+  "its check": releaseWith(PricedOrder.extend({ total: z.number() })),
+  "a step": releaseWith(PricedOrder.extend({ total: z.number() }), {
+    run: (step) => step.walk("orders", () => ({ $set: { total: 1 } })).then(() => assert.fail()),
+  }),
+  "a unique index": {
+    ...releaseWith(PricedOrder),
+    collections: { orders: { schema: PricedOrder, indexes: [{ key: "n", unique: true }] } },
+  },
+};
+
 export const MIGRATION_CASES: readonly ConformanceCase[] = [
+  {
+    name: "a new field with a constant default needs no walk, and no write of the running release fails",
+    async run(database) {
+      assert.equal(await migrateBesideRunning(database, releaseWith(PricedOrder)), undefined);
+
+      const orders = database.collection("orders");
+      assert.equal((await orders.checkSchema()).invalidCount, 0);
+      assert.deepEqual(await orders.distinct("currency"), ["EUR"]);
+      assert.deepEqual(await orders.distinct("lines.rebate", {}, { exact: true }), [0n]);
+    },
+  },
+  ...Object.entries(FAILING_RELEASES).map(([cause, next]): ConformanceCase => ({
+    name: `no write of the running release fails beside a migration that fails at ${cause}`,
+    async run(database) {
+      assert.match(String(await migrateBesideRunning(database, next)), /MIGRATION_FAILED/u);
+
+      const orders = database.collection("orders");
+      assert.equal(await orders.count({ currency: { $exists: true } }), 0);
+      await expectError("SCHEMA_VIOLATION", () => orders.insert({ n: "1", lines: [] }));
+    },
+  })),
+  {
+    name: "a dry run lists the changes and the invalid documents, and development needs no migration",
+    async run(database) {
+      await migrate(database, RUNNING, LONG);
+      await database.collection("orders").insertMany([0, 1].map((n) => ({ n, lines: [] })));
+      const next = releaseWith(PricedOrder.extend({ n: z.int().min(1) }));
+      const edited = { collections: { orders: { schema: PricedOrder } } };
+
+      const { pending, collections } = await migrate(database, next, { dryRun: true });
+      await assert.rejects(migrate(database, edited), /MIGRATION_MISMATCH.*development: true/u);
+      await migrate(database, edited, { ...LONG, development: true });
+
+      assert.deepEqual(pending, ["price"]);
+      const [{ changes, breaking, invalidCount }] = collections as [(typeof collections)[0]];
+      assert.deepEqual([changes.length, breaking.length, invalidCount], [3, 1, 1]);
+      assert.equal(await database.collection("orders").count({ currency: "EUR" }), 2);
+      assert.deepEqual(await migrate(database, edited), { revision: 0, applied: [] });
+    },
+  },
   ...LATE_WRITES.map(([type, write]): ConformanceCase => ({
     name: `a migration's ${type} has no effect if it arrives after another process has taken over`,
     async run(database) {

@@ -269,7 +269,10 @@ export async function createMissingIndexes(
 }
 
 /** Where this cannot tell, as with a collation that the database has completed, `createIndex` finds that nothing differs. */
-function isSameIndex({ state, ...stored }: IndexDescription, wanted: IndexDefinition): boolean {
+export function isSameIndex(
+  { state, ...stored }: IndexDescription,
+  wanted: IndexDefinition,
+): boolean {
   const name = indexNameOf(wanted);
   const given = { ...stored, key: Object.entries(stored.key) };
   return (

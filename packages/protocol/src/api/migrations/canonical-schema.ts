@@ -158,7 +158,7 @@ function onlyIn<T extends DocumentValue>(list: readonly T[], others: readonly T[
   return list.find((each) => !keys.has(keyOf(each)));
 }
 
-function fieldAt(path: readonly string[]): string {
+export function fieldAt(path: readonly string[]): string {
   return `the field ${quote(path.join("."))}`;
 }
 

@@ -74,7 +74,7 @@ export async function describeChange(
   return hasSameRules(found, collection) ? "its options or indexes differ" : "its rules differ";
 }
 
-function hasSameRules(
+export function hasSameRules(
   { declared, rules }: CollectionDescription,
   { documentRules }: CollectionDeclaration,
 ): boolean {

@@ -1,20 +1,18 @@
 /**
  * Brings a database to a definition. The number of a definition's migrations is its revision.
  *
- *   read ─▶ lease ─▶ read ─▶ declare as migrating ─▶ migrations ─▶ check, build indexes ─▶ declare ─▶ record as completed
+ *   read ─▶ lease ─▶ read ─▶ prepare ─▶ migrations ─▶ verify, build ─▶ enforce ─▶ finish ─▶ record as completed
  *     └───────────────┴─▶ nothing to do
  *
  * 1. A program whose revision is completed only reads. So does an older one.
- * 2. Schemas come before the migrations, so that no document of the old shape appears behind a walk. Rules come after them.
+ * 2. The previous schemas and rules hold until the migrations and the checks have succeeded (rollout.ts).
  * 3. The lease fences documents, the record and the catalog (fenced-handle.ts).
  * 4. Every stage can be repeated. After a lost lease or an unknown outcome, all begins again under a new lease: a commit that
  *    was under way then comes before the new read of the record, or fails.
  */
-import { type DocumentValue, toJson } from "@kvs/codec/internal";
 import {
   AssertionFailure,
   type CancelSignal,
-  KvsError,
   ignoreFailure,
   isKvsError,
   quote,
@@ -23,14 +21,7 @@ import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import { ERROR_TEXT_MAX } from "../../base/limits.ts";
 import { protocolError } from "../../base/protocol-error.ts";
-import { PLAIN } from "../../executors/executor.ts";
-import {
-  type CollectionChanges,
-  type CollectionDescription,
-  encodeCatalogOptions,
-} from "../../requests/catalog-requests.ts";
-import { type Declaration, checkAgainst, decodeRules } from "../../requests/schema-rules.ts";
-import { createMissingIndexes } from "../collections/collection-setup.ts";
+import type { CollectionDescription } from "../../requests/catalog-requests.ts";
 import { type AnyDatabase, type ExecutorDatabase, handleOver } from "../database.ts";
 import {
   type CollectionDeclaration,
@@ -38,7 +29,7 @@ import {
   declarationsOf,
 } from "../typed/definition.ts";
 import { checkedTtlMs, isOutage } from "../leases/holding.ts";
-import { describeChange, digestsOf, matchesDigests } from "./declaration-digests.ts";
+import { describeChange, matchesDigests } from "./declaration-digests.ts";
 import { fencedHandle } from "./fenced-handle.ts";
 import {
   type CheckedCollection,
@@ -52,23 +43,51 @@ import {
 } from "./migration-record.ts";
 import { MigrationSteps } from "./migration-steps.ts";
 import type { Migration } from "./migration.ts";
+import { type MigrationPlan, planCollections } from "./migration-plan.ts";
+import {
+  Rollout,
+  type RolloutOptions,
+  hasLayout,
+  liftDeclaration,
+  listCollections,
+} from "./rollout.ts";
+import type { Lease } from "../leases/lease.ts";
 import { checkFlag } from "../collections/write-options.ts";
 
+/** A dry run of `migrate`, which changes nothing, and returns what `migrate` would do. */
+export function migrate(
+  database: AnyDatabase,
+  definition: DatabaseDefinition,
+  options: MigrateOptions & { readonly dryRun: true },
+): Promise<MigrationPlan>;
 /**
  * Stores the schemas, rules and indexes of a definition, and runs the migrations that the database has not seen. Among processes that
  * call it at once, one does the work and the others wait: docs/migrations.md.
  *
  * @throws {KvsError} `MIGRATION_FAILED`, `MIGRATION_MISMATCH`, `BAD_OPTION`, `FORBIDDEN`; the signal's reason.
  */
+export function migrate(
+  database: AnyDatabase,
+  definition: DatabaseDefinition,
+  options?: MigrateOptions,
+): Promise<MigrateResult>;
 export async function migrate(
   database: AnyDatabase,
   definition: DatabaseDefinition,
   options?: MigrateOptions,
 ): Promise<MigrateResult> {
-  return new Migrator(database, definition, OPTIONS.read(options)).run();
+  const migrator = new Migrator(database, definition, OPTIONS.read(options));
+  return options?.dryRun === true ? migrator.plan() : migrator.run();
 }
 
 export interface MigrateOptions {
+  /** Changes nothing, and returns a `MigrationPlan`. Default: false. */
+  readonly dryRun?: boolean | undefined;
+  /**
+   * Accepts an edited definition without a new migration, and still checks the documents. Do not use
+   * it in production, where an older program would put its own schemas back. Default: false.
+   */
+  readonly development?: boolean | undefined;
   /**
    * The lifetime of the migration's lease. If the process dies, another can take over after 1.5
    * times this long. Default: 10,000.
@@ -114,19 +133,8 @@ export async function undeclare(database: AnyDatabase): Promise<string[]> {
     const names = [...(await listCollections(plain)).values()]
       .filter(({ declared }) => declared)
       .map(({ name }) => name);
-    const { executor } = fencedHandle(plain, lease);
-    for (const collection of names) {
-      await executor.execute(
-        {
-          type: "declare",
-          collection,
-          declared: undefined,
-          rules: undefined,
-          validator: undefined,
-        },
-        PLAIN,
-      );
-    }
+    const fenced = fencedHandle(plain, lease);
+    for (const name of names) await liftDeclaration(fenced, name);
     await writer.commit(() => ({
       state: "none",
       revision: writer.record.completed ?? 0,
@@ -141,6 +149,8 @@ export async function undeclare(database: AnyDatabase): Promise<string[]> {
 }
 
 const OPTIONS: KnownOptions<MigrateOptions> = new KnownOptions("migrate", {
+  dryRun: true,
+  development: true,
   ttlMs: true,
   signal: true,
 });
@@ -152,8 +162,6 @@ const MIGRATION: KnownOptions<Migration> = new KnownOptions("a migration", {
 /** Attempts in a row that an outage may end without any progress. Acquiring the lease waits for the end of each outage. */
 const ATTEMPTS_MAX = 5;
 const NAME_CHARACTERS_MAX = 200;
-/** A stored `max` cannot be removed. As in MongoDB, the highest one stands for none. */
-const CAPPED_COUNT_MAX = 2 ** 31 - 1;
 
 /** One call of `migrate`. */
 class Migrator {
@@ -164,6 +172,7 @@ class Migrator {
   readonly #migrations: readonly Migration[];
   readonly #options: MigrateOptions;
   readonly #applied: string[] = [];
+  readonly #previous: RolloutOptions["previous"] = new Map();
   /** What is running, for the message of a failure. */
   #stage: { readonly place: string } = { place: "at its start" };
   #attempts = 0;
@@ -176,23 +185,31 @@ class Migrator {
     this.#collections = declarationsOf(definition);
     this.#migrations = checkedMigrations(definition.migrations ?? []);
     this.#options = { ...options, ttlMs: checkedTtlMs(options.ttlMs) };
+    checkFlag("dryRun", options.dryRun);
+    checkFlag("development", options.development);
+  }
+
+  async plan(): Promise<MigrationPlan> {
+    const record = await readRecord(this.#database);
+    const nothing = { revision: record.revision, applied: [], pending: [], collections: [] };
+    if (await this.#isApplied(record)) return nothing;
+    const pending = this.#begun(record)
+      .migrations!.slice(0, this.#migrations.length)
+      .flatMap(({ name, state }) => (state === "done" ? [] : name));
+    const collections = await planCollections(this.#database, this.#collections);
+    return { ...nothing, pending, collections };
   }
 
   async run(): Promise<MigrateResult> {
+    const { ttlMs, signal } = this.#options;
     let record = await readRecord(this.#database);
     for (let isDone = await this.#isApplied(record); !isDone;) {
-      const lease = await this.#handle.lease(MIGRATIONS, this.#options);
+      const lease = await this.#handle.lease(MIGRATIONS, { ttlMs, signal });
       this.#attempts++;
       try {
         const { clock } = this.#database.environment;
-        const writer = new RecordWriter(
-          await readRecord(this.#database),
-          lease,
-          clock,
-          this.#options.signal,
-        );
-        if (!(await this.#isApplied(writer.record)))
-          await this.#attempt(fencedHandle(this.#database, lease, this.#options.signal), writer);
+        const writer = new RecordWriter(await readRecord(this.#database), lease, clock, signal);
+        if (!(await this.#isApplied(writer.record))) await this.#attempt(lease, writer);
         [record, isDone] = [writer.record, true];
       } catch (error) {
         if (!this.#mayRepeat(error)) throw error;
@@ -215,6 +232,8 @@ class Migrator {
     if (record.completed === undefined || record.completed < revision) return false;
     if (record.revision > revision) return true;
     if (record.collections === undefined) return false;
+    const { development = false } = this.#options;
+    if (development && changedSince(record.collections, this.#collections).length > 0) return false;
     await requireUnchanged(this.#database, record.collections, this.#collections);
     if (this.#wasInterrupted) return false;
     // A drop takes the declaration with it, and a restore may bring an older one.
@@ -228,18 +247,33 @@ class Migrator {
     );
   }
 
-  async #attempt(database: ExecutorDatabase, writer: RecordWriter): Promise<void> {
+  async #attempt(lease: Lease, writer: RecordWriter): Promise<void> {
+    const database = fencedHandle(this.#database, lease, this.#options.signal);
+    const rollout = new Rollout(database, writer, {
+      revision: this.#migrations.length,
+      isBreaking: this.#migrations.slice(writer.record.completed).some(({ breaking }) => breaking),
+      isDevelopment: this.#options.development === true,
+      previous: this.#previous,
+    });
     const before = progressOf(writer.record);
     if (writer.record.state === "none") await this.#requireUndeclared(writer);
     await writer.commit(() => this.#begun(writer.record));
     try {
-      await this.#apply(database, writer);
+      await this.#apply(database, writer, rollout);
     } catch (error) {
       this.#wasInterrupted = true;
       if (progressOf(writer.record) !== before) this.#attempts = 0;
       const { signal } = this.#options;
-      if (signal?.aborted === true && isSameError(error, signal.reason)) throw signal.reason;
-      if (error instanceof AssertionFailure || this.#mayRepeat(error)) throw error;
+      const isStopped = signal?.aborted === true && isSameError(error, signal.reason);
+      if (!isStopped && (error instanceof AssertionFailure || this.#mayRepeat(error))) throw error;
+      const state = await rollout.revert(fencedHandle(this.#database, lease)).then(
+        () => "and the previous schemas stay in force",
+        (refusal: unknown) => {
+          ignoreFailure(refusal);
+          return "and the new schemas may be in force";
+        },
+      );
+      if (isStopped) throw signal.reason;
       const cause = error instanceof Error ? error.message : describeGiven(error);
       const text = `${this.#stage.place}: ${cause}`.slice(0, ERROR_TEXT_MAX).toWellFormed();
       await writer.noteFailure(text).catch((refusal: unknown) => {
@@ -247,7 +281,7 @@ class Migrator {
         if (isKvsError(refusal, "LEASE_LOST") && this.#mayRepeat(refusal)) throw refusal;
         ignoreFailure(refusal);
       });
-      const message = `migrate failed ${text}. Committed work is kept; fix the cause, and call migrate again to resume`;
+      const message = `migrate failed ${text}. Committed work is kept, ${state}; fix the cause, and call migrate again to resume`;
       throw protocolError("MIGRATION_FAILED", message, { outcome: "applied", cause: error });
     }
   }
@@ -278,7 +312,10 @@ class Migrator {
     const updatedAtMs = this.#database.environment.clock.wallMs();
     const own = this.#migrations.map(({ name, breaking = false }, at): RecordedMigration => {
       const recorded = record.migrations[at];
-      if (recorded !== undefined && hasCommitted(recorded)) return { ...recorded, breaking };
+      if (recorded !== undefined && hasCommitted(recorded)) {
+        // Since a failure, the older program has appended documents of the old shape.
+        return { ...(record.state === "failed" ? withoutEndOfWalk(recorded) : recorded), breaking };
+      }
       return { name, state: "pending", breaking, documentCount: 0, updatedAtMs, steps: [] };
     });
     const migrations = [...own, ...record.migrations.slice(revision).filter(hasCommitted)];
@@ -289,27 +326,22 @@ class Migrator {
     return { state: "started", revision, migrations, written, error: undefined };
   }
 
-  async #apply(database: ExecutorDatabase, writer: RecordWriter): Promise<void> {
+  async #apply(database: ExecutorDatabase, writer: RecordWriter, rollout: Rollout): Promise<void> {
     const revision = this.#migrations.length;
     const forEach = async (
-      work: (collection: CollectionDeclaration, exists: boolean) => Promise<unknown>,
+      work: (collection: CollectionDeclaration, found?: CollectionDescription) => Promise<unknown>,
     ): Promise<void> => {
-      const found = await listCollections(database);
+      const all = await listCollections(database);
       for (const collection of this.#collections) {
         this.#stage = { place: `at the collection ${quote(collection.name)}` };
         writer.requireHeld();
-        await work(collection, found.has(collection.name));
+        await work(collection, all.get(collection.name));
       }
-    };
-    const prepare = async (collection: CollectionDeclaration, exists: boolean): Promise<void> => {
-      if (!exists && hasLayout(collection))
-        await database.createCollection(collection.name, collection.options);
-      await declare(database, collection, { revision, isMigrating: true });
     };
     // A migration may rename a collection to a missing name. But an insert would create one without its layout.
     await forEach(
-      async (collection, exists) =>
-        (exists || hasLayout(collection)) && prepare(collection, exists),
+      async (collection, found) =>
+        (found !== undefined || hasLayout(collection)) && rollout.prepare(collection, found),
     );
     for (const [at, migration] of this.#migrations.entries()) {
       if (writer.record.migrations[at]!.state === "done") continue;
@@ -319,11 +351,11 @@ class Migrator {
       this.#applied.push(migration.name);
     }
     const collections: CheckedCollection[] = [];
-    await forEach(prepare);
-    await forEach(async (collection) =>
-      collections.push(await complete(database, collection, writer.record)),
-    );
-    await forEach((collection) => declare(database, collection, { revision }));
+    await forEach((collection, found) => rollout.prepare(collection, found));
+    await forEach((collection) => rollout.verify(collection));
+    await forEach((collection) => rollout.build(collection));
+    await forEach(async (collection) => collections.push(await rollout.enforce(collection)));
+    await forEach((collection) => rollout.finish(collection));
     await writer.commit(() => ({ state: "done", completed: revision, collections, written: [] }));
   }
 }
@@ -333,99 +365,6 @@ function isSameError(error: unknown, other: unknown): boolean {
   return (
     error === other || (isKvsError(error) && isKvsError(other) && error.message === other.message)
   );
-}
-
-async function declare(
-  database: ExecutorDatabase,
-  { name, rules, documentRules, options }: CollectionDeclaration,
-  stage: Declaration,
-): Promise<void> {
-  const declared: Declaration = { ...stage, ...(documentRules && { hasRules: true }) };
-  const { validator: filter, validationLevel, validationAction } = options;
-  const validator = encodeCatalogOptions({ validator: filter, validationLevel, validationAction });
-  await database.executor.execute(
-    { type: "declare", collection: name, declared, rules, validator, documentRules },
-    PLAIN,
-  );
-}
-
-/** Gives a collection its limits and indexes, and checks its documents unless they are known to fit. */
-async function complete(
-  database: ExecutorDatabase,
-  collection: CollectionDeclaration,
-  record: MigrationRecord,
-): Promise<CheckedCollection> {
-  const { name, indexes } = collection;
-  const found = (await listCollections(database, name)).get(name);
-  if (found === undefined)
-    throw protocolError(
-      "COLLECTION_MOVED",
-      `${quote(name)} was dropped or renamed during the migration; try again`,
-    );
-  const { capped, collation, timeseries } = found.options;
-  if (hasLayout(collection) || (capped ?? collation ?? timeseries) !== undefined)
-    await applyLayout(database, collection, found);
-  const { id } = found;
-  const isSame = record.collections?.some(
-    (each) => each.id === id && matchesDigests(collection, each),
-  );
-  if (isSame !== true || record.written.includes(name)) await requireValid(database, collection);
-  await createMissingIndexes(database.collection(name), indexes);
-  return { name, id, ...digestsOf(collection) };
-}
-
-/** @throws {KvsError} `COLLECTION_EXISTS` if an option differs that never changes, such as the collation. */
-async function applyLayout(
-  database: ExecutorDatabase,
-  { name, options: given }: CollectionDeclaration,
-  found: CollectionDescription,
-): Promise<void> {
-  const options = {
-    ...(given.capped === true && found.options.max !== undefined && { max: CAPPED_COUNT_MAX }),
-    ...given,
-  };
-  const { capped, size, max, timeseries, expireAfterSeconds = "off" } = options;
-  if (capped === true) await database.changeCollection(name, { size, max } as CollectionChanges);
-  if (timeseries !== undefined) await database.changeCollection(name, { expireAfterSeconds });
-  await database.createCollection(name, options);
-}
-
-async function requireValid(
-  { executor }: ExecutorDatabase,
-  { name, rules }: CollectionDeclaration,
-): Promise<void> {
-  if (rules === undefined) return;
-  const { validationLevel, validationAction } = decodeRules(rules.bytes);
-  if (validationLevel !== "strict" || validationAction !== "error") return;
-  const {
-    invalidCount,
-    checkedCount,
-    violations: [first],
-  } = await checkAgainst<DocumentValue>(executor, name, rules);
-  if (first === undefined) return;
-  const message =
-    `${invalidCount} of ${checkedCount} documents violate the ` +
-    `schema, for example ${toJson(first.id)}: ${first.message}; ` +
-    "add a migration that fixes them, or relax the schema";
-  throw new KvsError("SCHEMA_VIOLATION", message, { outcome: "none" });
-}
-
-/** Whether it has options that must be there from its creation on. */
-function hasLayout({ options }: CollectionDeclaration): boolean {
-  return Object.entries(options).some(
-    ([name, value]) => value !== undefined && !name.startsWith("validat"),
-  );
-}
-
-async function listCollections(
-  { executor }: ExecutorDatabase,
-  name?: string,
-): Promise<Map<string, CollectionDescription>> {
-  const all = await executor.execute(
-    { type: "collections", name },
-    { consistency: { consistency: "linearizable" } },
-  );
-  return new Map(all.map((each) => [each.name, each]));
 }
 
 function withoutEndOfWalk({ walk, ...migration }: RecordedMigration): RecordedMigration {
@@ -485,7 +424,8 @@ async function requireUnchanged(
     throw mismatch(
       `the collection ${quote(name)} ${change === undefined ? "is new" : `has changed: ${change}`}. ` +
         "The definition has no new migration, so KVS cannot tell which definition is newer; " +
-        `add one such as { name: ${quote(`change ${name}`)} }. If you did not change the definition, look for ` +
+        `add one such as { name: ${quote(`change ${name}`)} }, or pass { development: true } to migrate ` +
+        "while you develop. If you did not change the definition, look for " +
         "a value that is computed at each start, such as a limit from new Date()",
     );
   }

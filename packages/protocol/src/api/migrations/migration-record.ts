@@ -73,7 +73,7 @@ export interface WalkPosition {
   readonly after: string;
   /**
    * The value key of the greatest `_id` when the walk began. Without this end, inserts could keep a walk going for ever.
-   * `undeclare` removes it, because an earlier program then appends documents of the old shape.
+   * `undeclare` and a failure remove it, because an earlier program then appends documents of the old shape.
    */
   readonly lastKey?: Uint8Array;
 }

@@ -11,7 +11,7 @@ export interface Migration {
   readonly name: string;
   /**
    * If true, once this migration has started, `migrate` fails in versions of the application that
-   * do not have it. Default: false.
+   * do not have it, and the database enforces the new schemas on their writes. Default: false.
    */
   readonly breaking?: boolean;
   /**

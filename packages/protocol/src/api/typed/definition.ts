@@ -82,7 +82,7 @@ export interface CollectionDefinition
     Pick<CollectionOptions<object>, "indexes"> {
   /**
    * The documents' schema: a Standard Schema, such as a zod schema. A JSON Schema also works, but
-   * provides no types and no defaults.
+   * provides no types.
    */
   readonly schema?: object;
   /**

@@ -40,7 +40,8 @@ import { type IndexService, withChangedIndex } from "./index-service.ts";
 import { CompiledRules } from "../../language/rules/compiled-rules.ts";
 import { declaredRules } from "../rules/declared-rules.ts";
 import { collectionDeclared, withoutSchemas } from "./schema-requests.ts";
-import { CollectionSchema, checkValidator } from "../../indexes/collection-schema.ts";
+import { CollectionSchema, checkValidator, compileNext } from "../../indexes/collection-schema.ts";
+import { Defaults } from "../../language/schema/defaults.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { rowRange } from "../../rows/rows.ts";
 import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
@@ -208,6 +209,8 @@ export class CollectionService {
     const asked = validator === undefined ? {} : decodeOptions(validator, CATALOG_OPTIONS.declare);
     checkValidator(asked);
     if (rules !== undefined) CollectionSchema.of(rules.bytes);
+    if (declared.defaults !== undefined) Defaults.of(declared.defaults);
+    if (declared.next !== undefined) compileNext(declared.next);
     if (documentRules !== undefined) void new CompiledRules(documentRules.bytes); // validates them
     const decide = ([found]: readonly Found[]): Outcome[] => {
       if (!found!.exists) throw collectionMoved(collection);

@@ -17,6 +17,7 @@ import { whileMoved } from "../../indexes/named-writes.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";
 import { type CatalogEntry } from "../../indexes/catalog.ts";
 import { CollectionSchema } from "../../indexes/collection-schema.ts";
+import { Defaults } from "../../language/schema/defaults.ts";
 import { seriesError } from "../../indexes/series/series-options.ts";
 
 /** One part of a check ends after so long or so many documents: well below the timeout of a request. */
@@ -99,10 +100,11 @@ export async function readSchema(source: DocumentSource): Promise<Answers["schem
 /** Checks the next part of a collection. Nothing is kept between the parts, so any node can answer the next. */
 export async function checkSchema(
   source: DocumentSource,
-  { rules, from }: RequestOf<"checkSchema">,
+  { rules, from, defaults: encoded }: RequestOf<"checkSchema">,
 ): Promise<Answers["checkSchema"]> {
   const { clock, turns: budget, sortSpace } = source;
   const schema = CollectionSchema.of(rules.bytes);
+  const defaults = encoded && Defaults.of(encoded);
   const report = {
     checkedCount: 0,
     invalidCount: 0,
@@ -121,7 +123,7 @@ export async function checkSchema(
         if (isOver) return { ...report, next: keyOfRow(key).slice() };
         await budget.wait();
         const document = storedDocument(key, value);
-        const found = await schema.check(document, { budget, sortSpace });
+        const found = await schema.check(document, { budget, sortSpace }, defaults);
         report.checkedCount++;
         if (found === undefined || report.invalidCount++ >= REPORTED_VIOLATIONS_MAX) continue;
         report.violations.push({

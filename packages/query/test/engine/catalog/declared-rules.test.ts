@@ -97,7 +97,7 @@ test.for([
 );
 
 test.for([{ schema: { required: ["n"] } }, { validator: { n: 1 } }])(
-  "a migration excuses no write of a ruled caller from %j",
+  "a breaking migration excuses no write of a ruled caller from %j",
   (demand) =>
     withDatabase(newStorage(), async (db) => {
       const [all, own] = [db.collection("tasks"), db.as({}).collection("tasks")];
@@ -109,7 +109,9 @@ test.for([{ schema: { required: ["n"] } }, { validator: { n: 1 } }])(
         await own.update("a", { $set: { n: 1 } });
       };
 
-      await migrate(db, appOf(1, demand, write));
+      const migrations = [{ name: "m0", run: write, breaking: true }];
+
+      await migrate(db, { collections: { tasks: demand }, migrations });
 
       expect(await all.get("a")).toEqual({ _id: "a", junk: 1, n: 1 });
     }),
