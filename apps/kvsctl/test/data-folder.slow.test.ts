@@ -48,7 +48,7 @@ function exampleOf(path: string, command: Command): string[] {
 /** Replaces the examples that would wait for input, or remove what later examples need. */
 const OTHER_EXAMPLES = new Map([
   ["shell", ["shell", "--eval", "db.people.count()"]],
-  ["collection rename", ["collection", "rename", "tasks", "chores"]],
+  ["collection rename", ["collection", "rename", "tasks", "jobs"]],
 ]);
 /** Versions, times, sizes and rates. */
 const FIGURES = /\d{5,}|[\d:.T-]{23}Z|[\d.]+ ?(\w?B|m?s|documents\/s)\b/g;
@@ -123,7 +123,7 @@ test("every data command does the same on a server, a closed folder and a shared
   }
 
   const left = await lines("collection", "list", "--data-dir", "changed");
-  expect(left).toEqual(expect.arrayContaining(["chores", "log"]));
+  expect(left).toEqual(expect.arrayContaining(["jobs", "log"]));
   expect(left).not.toContain("people");
   await lines("database", "delete", "default", "--yes", "--data-dir", "changed");
   expect(await lines("collection", "list", "--data-dir", "changed")).toEqual([]);
