@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from
 import { dirname, join, relative, sep } from "node:path";
 import { isolatedDeclarationSync } from "rolldown/experimental";
 
-/** Where a declaration names another module. */
-const SPECIFIER = /(\bfrom\s*|\bimport\(\s*|\bimport\s+)["']([^"'\n]+)["']/g;
+/** Where a declaration names another module. The literal type `"from"` names none. */
+const SPECIFIER = /((?<!["'])\bfrom\s*|\bimport\(\s*|\bimport\s+)["']([^"'\n]+)["']/g;
 
 /**
  * Writes the declarations of `entries`, and of every module that these name, to the folder `into`.
