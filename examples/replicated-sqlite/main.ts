@@ -33,15 +33,17 @@ async function respond(method: string | undefined, url: URL): Promise<[number, u
   // Check a command before it is submitted: every node must be able to apply it.
   const by = url.searchParams.get("by") ?? "";
   if (!/^-?\d{1,9}$/.test(by)) return [400, { error: "by must be an integer" }];
-  const outcome = await service.submit({ item, by: Number(by) });
-  return ["refusal" in outcome ? 409 : 200, outcome];
+  return [200, { count: await service.submit({ item, by: Number(by) }) }];
 }
 
 const server = createServer(async (request, response) => {
   const url = URL.parse(request.url ?? "", "http://localhost") ?? new URL("http://localhost");
   const [status, body] = await respond(request.method, url).catch((error): [number, unknown] => {
     if (!isKvsError(error)) throw error;
-    return [503, { error: error.message, outcome: error.outcome }];
+    return [
+      error.code === "RAFT_REFUSED" ? 409 : 503,
+      { error: error.message, outcome: error.outcome },
+    ];
   });
   response.writeHead(status, { "content-type": "application/json" });
   response.end(`${JSON.stringify(body ?? {})}\n`);

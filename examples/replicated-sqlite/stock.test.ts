@@ -46,7 +46,8 @@ test("a fourth node joins by a snapshot, and refuses what the others would", asy
   await start(4);
 
   assert.deepEqual(await ask(4, "POST", "stock?item=nut&by=-801"), {
-    refusal: "only 800 in stock",
+    error: "RAFT_REFUSED: only 800 in stock",
+    outcome: "none",
   });
 });
 

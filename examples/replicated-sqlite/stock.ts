@@ -1,16 +1,14 @@
 import { DatabaseSync } from "node:sqlite";
-import type { ServiceMachine } from "kvsdb/raft";
+import { type ServiceMachine, refusal } from "kvsdb/raft";
 
 export interface Change {
   item: string;
   by: number;
 }
-/** The new count, or why the change was refused. */
-export type Outcome = { count: number } | { refusal: string };
 type Row = { item: string; count: number };
 
 /** A warehouse's stock in SQLite. Each node has its own file, and applies the same changes to it. */
-export class Stock implements ServiceMachine<Change, Outcome> {
+export class Stock implements ServiceMachine<Change, number> {
   readonly #path: string;
   readonly #db: DatabaseSync;
 
@@ -25,12 +23,12 @@ export class Stock implements ServiceMachine<Change, Outcome> {
     `);
   }
 
-  /** A refusal is a result. An exception, such as that of a full disk, stops the node. */
-  apply({ item, by }: Change): Outcome {
+  /** Returns the new count. Any exception but a refusal, such as that of a full disk, stops the node. */
+  apply({ item, by }: Change): number {
     const before = this.countOf(item);
-    if (before + by < 0) return { refusal: `only ${before} in stock` };
+    if (before + by < 0) throw refusal(`only ${before} in stock`);
     this.#put({ item, count: before + by });
-    return { count: before + by };
+    return before + by;
   }
 
   countOf(item: string): number {

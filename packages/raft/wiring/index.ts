@@ -10,7 +10,8 @@ export {
   type ServiceTls,
 } from "../src/service/options.ts";
 export { type ServiceRecovery } from "../src/service/recover-folder.ts";
-export { type RaftServiceErrorCode } from "../src/service/service-error.ts";
+export { type CommandOf, applyByType } from "../src/service/apply-by-type.ts";
+export { type RaftServiceErrorCode, refusal } from "../src/service/service-error.ts";
 export { type ServiceMachine } from "../src/service/service-machine.ts";
 export {
   type MemberStatus,

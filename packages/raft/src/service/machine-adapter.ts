@@ -6,7 +6,14 @@
  * 2. No command is applied while a snapshot reads the live state.
  * 3. A read never sees a command or a restore half done, nor the state that a failure has left.
  */
-import { type Clock, Mutex, TurnBudget, isKvsError, requireBytes } from "@kvs/env/internal";
+import {
+  type Clock,
+  type KvsError,
+  Mutex,
+  TurnBudget,
+  isKvsError,
+  requireBytes,
+} from "@kvs/env/internal";
 
 import { type EntryBatch, lastIndexOf, payloadAt } from "../core/entry.ts";
 import { type LogPoint } from "../core/log.ts";
@@ -14,14 +21,22 @@ import { invalidOptions } from "../core/raft-error.ts";
 import { type StateMachine } from "../driver/state-machine.ts";
 import { type CommandsEntry, type CommandsHeader, decodeEntry } from "./entries.ts";
 import { MemberTable, type TableContent } from "./member-table.ts";
-import { machineFailed, nodeStopped } from "./service-error.ts";
+import { applyFailed, isRefusal, machineFailed, nodeStopped } from "./service-error.ts";
 import { type ServiceMachine } from "./service-machine.ts";
 import { encodeSnapshot, SnapshotReader } from "./snapshot-stream.ts";
 import { decodeRecord, decodeValue, encodeRecord, encodeValue } from "./values.ts";
 
+/** Receives the outcomes of a batch's commands, by their positions. */
+export interface ResultReceiver {
+  resolve(position: number, result: unknown): void;
+  refuse(position: number, refusal: KvsError): void;
+}
+
 export interface AdapterListener {
   /** Returns the receiver of a batch's results, if this process waits for them. */
-  resultsOf(batch: CommandsHeader): ((position: number, result: unknown) => void) | undefined;
+  resultsOf(batch: CommandsHeader): ResultReceiver | undefined;
+  /** A command was applied. Its result may be a part of the state, which the next command changes. */
+  applied(command: Uint8Array, result: unknown): void;
   /** Members, addresses or sessions have changed. */
   tableChanged(): void;
   /** A snapshot has replaced the state and the table. */
@@ -115,7 +130,7 @@ export class MachineAdapter {
     for (let index = batch.firstIndex; index <= lastIndexOf(batch); index++) {
       const entry = decodeEntry(payloadAt(batch, index));
       if (entry.type === "commands") {
-        if (this.table.takeBatch(entry)) await this.#applyCommands(entry);
+        if (this.table.takeBatch(entry)) await this.#applyCommands(entry, index);
         continue;
       }
       if (entry.type === "admit") this.table.admit(entry);
@@ -124,18 +139,25 @@ export class MachineAdapter {
     }
   }
 
-  async #applyCommands(entry: CommandsEntry): Promise<void> {
-    const report = this.listener?.resultsOf(entry);
+  async #applyCommands(entry: CommandsEntry, index: number): Promise<void> {
+    const receiver = this.listener?.resultsOf(entry);
     for (let position = 0; entry.reader.remaining > 0; position++) {
-      const command = decodeValue(entry.reader.varBytes());
+      const bytes = entry.reader.varBytes();
+      const command = decodeValue(bytes);
       let result: unknown;
+      let refusal: KvsError | undefined;
       try {
         result = this.#machine.apply(command);
         if (isPromiseLike(result)) result = await result;
       } catch (error) {
-        throw machineFailed("apply", error);
+        // The command is decoded again, because `apply` may have changed its copy.
+        if (!isRefusal(error)) throw applyFailed(decodeValue(bytes), { index, position }, error);
+        refusal = error;
       }
-      report?.(position, result);
+      if (refusal === undefined) {
+        receiver?.resolve(position, result);
+        this.listener?.applied(bytes, result);
+      } else receiver?.refuse(position, refusal);
       const pause = this.#budget.begin();
       if (pause !== undefined) await pause;
     }

@@ -27,6 +27,7 @@ import { broken } from "../driver/driver-error.ts";
 import { type RaftNode } from "../driver/raft-node.ts";
 import { type ReplicaFolder } from "../driver/replica-folder.ts";
 import { type AdminClient, type AdminRequest } from "./admin-client.ts";
+import { checkCommand } from "./apply-by-type.ts";
 import { encodeEntry } from "./entries.ts";
 import { type Forwarding } from "./forwarding.ts";
 import { waitForFounders } from "./founding.ts";
@@ -43,7 +44,8 @@ import { type Peers } from "./peers.ts";
 import { retry } from "./retry.ts";
 import { idInUse, nodeStopped, timedOut } from "./service-error.ts";
 import { type Service, type ServiceEvents, type ServiceStatus } from "./service.ts";
-import { Submissions } from "./submissions.ts";
+import { Submissions, copyOfResult } from "./submissions.ts";
+import { decodeValue } from "./values.ts";
 
 /** Between two rounds of greetings, and two checks of a node without a leader. */
 const UPKEEP_MS = 1000;
@@ -62,14 +64,18 @@ export interface ServiceParts {
   readonly admin: AdminClient;
 }
 
+type Listener = (...values: never[]) => void;
+
 export class RunningService implements Service {
   readonly #parts: ServiceParts;
   readonly #session: number;
   readonly #submissions: Submissions;
   readonly #stopping = new CancelSource();
   readonly #listeners = {
-    leader: new Set<(value: never) => void>(),
-    error: new Set<(value: never) => void>(),
+    leader: new Set<Listener>(),
+    error: new Set<Listener>(),
+    applied: new Set<Listener>(),
+    restored: new Set<Listener>(),
   };
   #isSessionOpen = false;
   #isLeaving = false;
@@ -91,11 +97,13 @@ export class RunningService implements Service {
     });
     adapter.listener = {
       resultsOf: (batch) => this.#submissions.resultsOf(batch),
+      applied: (command, result) => this.#applied(command, result),
       tableChanged: () => this.#tableChanged(),
       restored: () => {
         const record = adapter.table.recordOf(settings.self);
         if (record?.session === this.#session) this.#submissions.skipped(record.sequence);
         this.#tableChanged();
+        this.#emit("restored");
       },
     };
     this.#tableChanged();
@@ -108,9 +116,10 @@ export class RunningService implements Service {
     return this.#parts.node.leader;
   }
 
-  submit(command: unknown, options?: CallOptions): Promise<unknown> {
+  submit(command: unknown, options?: CallOptions): Promise<never> {
     try {
-      return this.#submissions.submit(command, this.#limitsOf(options));
+      checkCommand(this.#parts.settings.machine, command);
+      return this.#submissions.submit(command, this.#limitsOf(options)) as Promise<never>;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -236,6 +245,17 @@ export class RunningService implements Service {
       `node ${this.#parts.settings.self} has stopped: ${failure.message}${stackOf(failure.cause)}`,
     );
     this.#emit("error", failure);
+  }
+
+  #applied(command: Uint8Array, result: unknown): void {
+    if (this.#listeners.applied.size === 0) return;
+    let copy: unknown;
+    try {
+      copy = copyOfResult(result);
+    } catch {
+      // The listeners get no result, and `submit` rejects with the reason.
+    }
+    this.#emit("applied", decodeValue(command), copy);
   }
 
   #stop(error: KvsError): void {
@@ -369,16 +389,16 @@ export class RunningService implements Service {
     task.catch((error: unknown) => this.#parts.node.fail(error));
   }
 
-  #listenersOf(event: keyof ServiceEvents, listener: unknown): Set<(value: never) => void> {
+  #listenersOf(event: keyof ServiceEvents, listener: unknown): Set<Listener> {
     requireOneOf("event", event, Object.keys(this.#listeners));
     requireFunction("listener", listener);
     return this.#listeners[event];
   }
 
   /** Listeners and the logger run outside of the replica's turn, so their exceptions are the program's own. */
-  #emit(event: keyof ServiceEvents, value: unknown): void {
+  #emit(event: keyof ServiceEvents, ...values: unknown[]): void {
     this.#parts.environment.clock.defer(() => {
-      for (const listener of Array.from(this.#listeners[event])) listener(value as never);
+      for (const listener of Array.from(this.#listeners[event])) listener(...(values as never[]));
     });
   }
 

@@ -1,4 +1,4 @@
-import { KvsError } from "@kvs/env";
+import { type ErrorDetails, KvsError, describeValue, isKvsError } from "@kvs/env/internal";
 
 import { type NodeId } from "../core/ids.ts";
 
@@ -6,6 +6,7 @@ import { type NodeId } from "../core/ids.ts";
  * The error codes of a replicated service.
  *
  * - `RAFT_TIMEOUT` (retryable): a call had no effect within its `timeoutMs`. The message names the unreachable nodes.
+ * - `RAFT_REFUSED`: the state machine's `apply` refused the command by throwing a `refusal`.
  * - `RAFT_RESULT_LOST`: the command was applied, but its result is not available on this node; do not submit it again.
  * - `RAFT_MACHINE_FAILED`: a method of the state machine threw `cause`, or returned something invalid, so the node
  *   stopped. Fix the cause and open the node again.
@@ -19,6 +20,7 @@ import { type NodeId } from "../core/ids.ts";
  */
 export type RaftServiceErrorCode =
   | "RAFT_TIMEOUT"
+  | "RAFT_REFUSED"
   | "RAFT_RESULT_LOST"
   | "RAFT_MACHINE_FAILED"
   | "RAFT_ID_IN_USE"
@@ -28,7 +30,26 @@ export type RaftServiceErrorCode =
 
 type ServiceError = KvsError<RaftServiceErrorCode>;
 
+const OUTLINE_FIELDS_MAX = 8;
 const REJOIN = "start it with an empty folder, a new id and the option `join`";
+
+/**
+ * Makes the error that `apply` throws to refuse a command, before it has changed anything. `submit`
+ * rejects with this error, and all nodes go on. Like a result, a refusal must depend only on the
+ * state and the command.
+ *
+ * @example
+ * ```ts
+ * if (stock < count) throw refusal(`only ${stock} in stock`, { stock });
+ * ```
+ */
+export function refusal(message: string, details: ErrorDetails = {}): KvsError<"RAFT_REFUSED"> {
+  return new KvsError("RAFT_REFUSED", message, { outcome: "none", details });
+}
+
+export function isRefusal(error: unknown): error is KvsError {
+  return isKvsError(error, "RAFT_REFUSED");
+}
 
 export function timedOut(what: string, timeoutMs: number, why: string): ServiceError {
   const message = `${what} timed out after ${timeoutMs} ms and had no effect: ${why}`;
@@ -52,6 +73,32 @@ export function resultLost(why: string): ServiceError {
 export function machineFailed(method: string, cause: unknown): ServiceError {
   const message = `machine.${method}() failed: ${messageOf(cause)}`;
   return new KvsError("RAFT_MACHINE_FAILED", message, { outcome: "unknown", cause });
+}
+
+/** Where a command is in the log: the index of its entry, and its position in that entry, from 0. */
+export type CommandPlace = { readonly index: number; readonly position: number };
+
+/** The message is logged, so it leaves out the command's values. The hidden `command` has them. */
+export function applyFailed(command: unknown, place: CommandPlace, cause: unknown): ServiceError {
+  const message =
+    `machine.apply() failed: ${messageOf(cause)}; the command was ${outlineOf(command)}, ` +
+    `at position ${place.position} of log entry ${place.index}`;
+  const options = { outcome: "unknown", details: place, cause } as const;
+  const error = new KvsError("RAFT_MACHINE_FAILED", message, options);
+  return Object.defineProperty(error, "command", { value: command });
+}
+
+/** Shows an object's `type` and the names of its first fields. */
+function outlineOf(command: unknown): string {
+  if (typeof command === "string") return "a string";
+  const kind = describeValue(command);
+  if (kind !== "an object") return kind;
+  const fields = Object.entries(command as object)
+    .slice(0, OUTLINE_FIELDS_MAX)
+    .map(
+      ([name, value]) => `${name.slice(0, 40)}: ${name === "type" ? describeValue(value) : "…"}`,
+    );
+  return `{ ${fields.join(", ")} }`;
 }
 
 export function idInUse(node: NodeId): ServiceError {

@@ -21,8 +21,8 @@ export interface ServiceMachine<Command = unknown, Result = unknown> {
   /**
    * Applies one committed command, and returns the result for `submit`.
    *
-   * To refuse a command, return a result that says so. An exception stops the node, because skipping a command that other
-   * nodes have applied would make their states differ.
+   * To refuse a command, throw a `refusal` before you change anything. Any other exception stops the node, because skipping
+   * a command that other nodes have applied would make their states differ.
    */
   apply(command: Command): Result | PromiseLike<Result>;
   /**

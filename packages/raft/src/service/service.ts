@@ -1,6 +1,7 @@
 import { type KvsError } from "@kvs/env";
 
 import { type Role } from "../core/raft-state.ts";
+import { type ResultOf, type TypeOf } from "./apply-by-type.ts";
 import { type CallOptions } from "./options.ts";
 
 /**
@@ -12,12 +13,17 @@ import { type CallOptions } from "./options.ts";
 export interface Service<Command = unknown, Result = unknown> extends AsyncDisposable {
   /** The id of the leader, if this node knows one. */
   readonly leader: number | undefined;
+  /** Applies a command of `applyByType` on all nodes, and resolves with its function's result. */
+  submit<Type extends TypeOf<Command>>(
+    command: Command & { readonly type: Type },
+    options?: CallOptions,
+  ): Promise<ResultOf<Command, Type>>;
   /**
    * Applies a command on all nodes, and resolves with what `apply` returned. By then, a majority has the command on disk.
    *
    * The command is forwarded to the leader, retried across failovers, and applied exactly once. The commands of one node
    * are applied in the order of their calls. If the call fails, the command is applied at most once, and the error's
-   * `outcome` says what is known: `"none"`, `"applied"` or `"unknown"`.
+   * `outcome` says what is known: `"none"`, `"applied"` or `"unknown"`. If `apply` throws a `refusal`, the call rejects with it.
    *
    * @param command A value of at most 16 MiB. It is copied at the call.
    * @example
@@ -58,9 +64,15 @@ export interface Service<Command = unknown, Result = unknown> extends AsyncDispo
   /** Removes this node from the group, and closes it. Its folder can then be deleted. */
   leave(options?: CallOptions): Promise<void>;
   /** Adds a listener for one of the `ServiceEvents`. */
-  on<Name extends keyof ServiceEvents>(event: Name, listener: ServiceEvents[Name]): this;
+  on<Name extends keyof ServiceEvents>(
+    event: Name,
+    listener: ServiceEvents<Command, Result>[Name],
+  ): this;
   /** Removes a listener. */
-  off<Name extends keyof ServiceEvents>(event: Name, listener: ServiceEvents[Name]): this;
+  off<Name extends keyof ServiceEvents>(
+    event: Name,
+    listener: ServiceEvents<Command, Result>[Name],
+  ): this;
   /**
    * Stops the node, and releases its port and folder. The node remains a member of the group.
    * Pending calls fail.
@@ -68,7 +80,18 @@ export interface Service<Command = unknown, Result = unknown> extends AsyncDispo
   close(): Promise<void>;
 }
 
-export interface ServiceEvents {
+export interface ServiceEvents<Command = unknown, Result = unknown> {
+  /**
+   * Fires on every node after it has applied a command, in the order of the commands, with copies
+   * of the command and its result. A refused command does not fire it. The state may already
+   * include later commands.
+   */
+  applied(this: void, command: Command, result: Result): void;
+  /**
+   * Fires when a snapshot has replaced the state. `applied` does not fire for the
+   * commands in the snapshot.
+   */
+  restored: () => void;
   /**
    * Fires when this node learns of a new leader, and fires with `undefined` when no leader is
    * known.

@@ -26,6 +26,7 @@ import {
 import { type NodeId } from "../core/ids.ts";
 import { batchTooLarge } from "../core/raft-error.ts";
 import { type CommandsHeader, encodeCommands } from "./entries.ts";
+import { type ResultReceiver } from "./machine-adapter.ts";
 import { type CallLimits } from "./options.ts";
 import { messageOf, outcomeUnknown, resultLost, timedOut } from "./service-error.ts";
 import { copyOf, writeValue } from "./values.ts";
@@ -133,13 +134,20 @@ export class Submissions {
   }
 
   /** Returns the receiver of a batch's results, if the batch is one of this process. */
-  resultsOf(header: CommandsHeader): ((position: number, result: unknown) => void) | undefined {
+  resultsOf(header: CommandsHeader): ResultReceiver | undefined {
     if (header.node !== this.#route.self || header.session !== this.#route.session)
       return undefined;
     this.#resend.sinceMs = this.#clock.monotonicMs();
     this.#resend.backoff.reset();
     const batch = this.#batches.get(header.sequence);
-    return batch && ((position, result) => this.#resolve(batch.calls[position]!, result));
+    if (batch === undefined) return undefined;
+    return {
+      resolve: (position, result) => this.#resolve(batch.calls[position]!, result),
+      refuse: (position, refusal) => {
+        const call = batch.calls[position]!;
+        if (this.#settle(call)) call.reject(refusal);
+      },
+    };
   }
 
   /** A snapshot has brought the effects of the batches up to `sequence`, without their results. */
@@ -257,8 +265,7 @@ export class Submissions {
   #resolve(call: Call, result: unknown): void {
     if (!this.#settle(call)) return;
     try {
-      const isPrimitive = typeof result !== "object" || result === null;
-      call.resolve(isPrimitive ? result : copyOf("its result", result));
+      call.resolve(copyOfResult(result));
     } catch (error) {
       call.reject(resultLost(isKvsError(error) ? withoutCode(error) : messageOf(error)));
     }
@@ -286,6 +293,11 @@ export class Submissions {
     }
     return true;
   }
+}
+
+/** @throws {KvsError} if the result has a value that cannot be copied. */
+export function copyOfResult(result: unknown): unknown {
+  return typeof result !== "object" || result === null ? result : copyOf("its result", result);
 }
 
 function tooManyCommands({ count, bytes }: { count: number; bytes: number }): KvsError {

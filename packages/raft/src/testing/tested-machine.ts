@@ -1,6 +1,6 @@
 /** One instance of a user's machine. It is called as a service calls it, with copies of all values. */
 import { checkMachine } from "../service/options.ts";
-import { messageOf } from "../service/service-error.ts";
+import { isRefusal, messageOf } from "../service/service-error.ts";
 import { type ServiceMachine } from "../service/service-machine.ts";
 import { isStream } from "../service/snapshot-stream.ts";
 import { copyOf, decodeValue } from "../service/values.ts";
@@ -48,7 +48,14 @@ export class TestedMachine {
   async apply(command: Uint8Array): Promise<string> {
     this.position++;
     const what = `apply(${excerptOf(describeValue(decodeValue(command)))})`;
-    const result = await this.#guard(what, () => this.#machine!.apply(decodeValue(command)));
+    const result = await this.#guard(what, async () => {
+      try {
+        return await this.#machine!.apply(decodeValue(command));
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+        return { refusal: error.message, details: error.details };
+      }
+    });
     const copy = await this.#guard(`copying the result of ${what}`, () => copyOf("it", result));
     return describeValue(copy);
   }
@@ -110,9 +117,7 @@ export class TestedMachine {
       ];
       if (this.suspects.size > 0) lines.push(describeCauses(this.suspects));
       else if (what.startsWith("apply"))
-        lines.push(
-          "To reject a command, return an error result instead of throwing: an exception stops the node.",
-        );
+        lines.push("To refuse a command, throw a refusal(): any other exception stops the node.");
       throw new Error(lines.join("\n"), { cause });
     }
   }

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { type Random } from "@kvs/env";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { refusal } from "../../src/service/service-error.ts";
 import { type MachineContext, simulateService } from "../../src/testing/index.ts";
 
 interface Command {
@@ -318,4 +319,19 @@ test.for<[object, string]>([
     code: "BAD_ARGUMENT",
     message: expect.stringContaining(message),
   });
+});
+
+test("a refusal passes, unless it differs between the nodes", async () => {
+  const refusing = (messageOf: (node: number) => string): Promise<void> =>
+    simulate(
+      (_machine, _base, { node }) => ({
+        apply() {
+          throw refusal(messageOf(node));
+        },
+      }),
+      { seeds: 1, commands: 10 },
+    );
+
+  await expect(refusing(() => "no")).resolves.toBeUndefined();
+  await expect(refusing(String)).rejects.toThrow("nondeterministic");
 });
