@@ -12,7 +12,7 @@ export const PRINTED: Readonly<Record<string, readonly [string, string]>> = {
   wal: ["100\n", "200\n"],
   pager: ["1\n", "2\n"],
   btree: ["1\n", "2\n"],
-  txn: ["0\n1\n", "1\n2\n"],
+  txn: ["[ 'visits', 'home' ] 1\n", "[ 'visits', 'home' ] 2\n"],
   raft: ["5\n5\n5\n", "10\n10\n10\n"],
 };
 export const LAYERS = Object.keys(PRINTED);

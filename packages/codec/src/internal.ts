@@ -100,3 +100,5 @@ export {
 } from "./value-type.ts";
 export { readVarint, varintLength, writeVarint } from "./varint.ts";
 export { type WasmFunction, instantiateWasm, wasmAccess } from "./wasm.ts";
+export { successorOf } from "./key-prefix.ts";
+export { decodeUserKey, encodeKeyPrefix, encodeUserKey } from "./key-functions.ts";

@@ -48,10 +48,10 @@ function writePrefix(prefix: Key, target: Uint8Array): number {
 }
 
 /**
- * The least byte string that comes after everything that begins with `prefix`. There is one: the
- * first byte is a tag, and no tag is FF.
+ * The least byte string that comes after everything that begins with `prefix`. The prefix must
+ * have a byte other than FF. That of a key does: the first byte is a tag, and no tag is FF.
  */
-function successorOf(prefix: Uint8Array): Uint8Array {
+export function successorOf(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (prefix[length - 1] === 0xff) length--;
   const successor = prefix.slice(0, length);

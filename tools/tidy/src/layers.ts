@@ -58,7 +58,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   wal: pure(["env", "codec"], { areas: [wiring("env")] }),
   btree: pure(["env", "codec", "pager"], { areas: [wiring("pager")] }),
   txn: pure(["env", "codec", "pager", "wal", "btree"], {
-    areas: [wiring()],
+    areas: [wiring("codec")],
     folders: [
       // The parts of the store.
       ["base"],

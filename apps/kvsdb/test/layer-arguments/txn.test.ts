@@ -109,7 +109,8 @@ test("the store refuses wrong arguments", async () => {
     ["limit", NOT_NUMBERS, (limit) => store.scan({ limit })],
     ["reverse", NOT_BOOLEANS, (reverse) => store.scan({ reverse })],
     ["keeps", [...NOT_FUNCTIONS, async () => false], (keeps) => store.scan({ keeps })],
-    [OPTION_NAME, ["start", "end", "prefix", "ge"], (x) => store.scan({ [x]: key })],
+    [OPTION_NAME, ["start", "end", "ge"], (x) => store.scan({ [x]: key })],
+    ["prefix", ["user:", [1]], (prefix) => store.scan({ prefix })],
     ["range", NOT_RANGES, (x) => store.readFirst(x, 1)],
     ["limit", [...NOT_NUMBERS, undefined], (x) => store.readFirst(range, x)],
     ["range.lt", NOT_BYTES, (lt) => store.estimateRows({ gte: key, lt })],
@@ -140,6 +141,12 @@ test("the store refuses wrong arguments", async () => {
     ["countMax", [...NOT_NUMBERS, 0], (x) => store.scrub(0, x)],
     ["bytesPerSecond", [...NOT_NUMBERS, 0], (x) => store.hotCopy({ bytesPerSecond: x })],
     ["path", NOT_PATHS, (x) => store.copyTo(x)],
+    ["value", [...NOT_BYTES, undefined], (x) => store.put(key, x)],
+    ["options", [3], (x) => store.put(key, value, x)],
+    ["key", NOT_BYTES, (x) => store.delete(x)],
+    ["body", NOT_FUNCTIONS, (x) => store.transaction(x)],
+    ["attempts", [0, "1"], (attempts) => store.transaction(() => {}, { attempts })],
+    ["isolation", ["strict"], (isolation) => store.transaction(() => {}, { isolation })],
   ];
 
   await expectRefused(rows);

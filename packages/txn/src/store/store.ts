@@ -46,6 +46,7 @@ import { TemporaryFile } from "../base/temporary-file.ts";
 import { type Timestamp } from "../base/timestamp.ts";
 import { type LoadResult } from "../apply/tree-loader.ts";
 import { closedError, notEncrypted, readOnlyStore } from "../base/txn-error.ts";
+import { withoutPrefix } from "../trees/prefix-range.ts";
 
 /**
  * A crash-safe, versioned store of byte keys and values. It keeps ordered trees in one page file,
@@ -402,7 +403,7 @@ export class Store implements AsyncDisposable {
    */
   async *scan(options: ScanOptions = {}): AsyncGenerator<Entry, void, undefined> {
     const copies = this.#copies;
-    for await (const batch of this.#reads.scanBatches(options, true)) {
+    for await (const batch of this.#reads.scanBatches(withoutPrefix(options), true)) {
       for (let index = 0; index < batch.count; index++) {
         const key = batch.key(index).slice();
         const found = batch.value(index);
@@ -417,7 +418,7 @@ export class Store implements AsyncDisposable {
    * entry. Each batch's memory belongs to the caller, unless `isLent` is set.
    */
   scanBatches(options: ScanOptions = {}): AsyncGenerator<EntryBatch, void, undefined> {
-    return this.#reads.scanBatches(options, options.isLent);
+    return this.#reads.scanBatches(withoutPrefix(options), options.isLent);
   }
 
   /**

@@ -10,7 +10,9 @@ import { type DirectWrites } from "../commit/direct-writes.ts";
 import { type TransactionSource } from "./transaction-context.ts";
 import { Transactions } from "./transactions.ts";
 import { closedError } from "../base/txn-error.ts";
-import { checkOpenOptions, checkTransactions, storeChecks } from "./store-checks.ts";
+import { type RetryOptions, runTransaction } from "./run-transaction.ts";
+import { type Transaction } from "./transaction.ts";
+import { OPENED_CHECKS, checkOpenOptions, checkTransactions, storeChecks } from "./store-checks.ts";
 
 export type OpenStoreOptions = Omit<StoreOptions, "path" | "isReplicated" | "countsRows">;
 
@@ -21,6 +23,32 @@ export type OpenStoreOptions = Omit<StoreOptions, "path" | "isReplicated" | "cou
 export interface OpenedStore extends Store {
   /** Begins and coordinates the transactions of this store. */
   readonly transactions: Transactions;
+  /** Stores a value under a key, like a `batch` of one mutation. */
+  put(key: Uint8Array, value: Uint8Array, options?: WriteOptions): ReturnType<Store["batch"]>;
+  /** Removes a key, like a `batch` of one mutation. */
+  delete(key: Uint8Array, options?: WriteOptions): ReturnType<Store["batch"]>;
+  /**
+   * Runs `body` in a transaction, commits it, and returns the result of `body`. If `body` throws,
+   * the transaction is rolled back. After a conflict, a deadlock or another retryable error, `body`
+   * runs again, so it must have no effects outside the transaction.
+   *
+   * @example
+   * ```ts
+   * await store.transaction(async (transaction) => {
+   *   if ((await transaction.get(key)) === undefined) await transaction.put(key, value);
+   * });
+   * ```
+   */
+  transaction<R>(
+    body: (transaction: Transaction) => R,
+    options?: RetryOptions,
+  ): Promise<Awaited<R>>;
+}
+
+/** The options of `store.put` and `store.delete`. */
+export interface WriteOptions {
+  /** The tree to write to. Default: `MAIN_TREE`. */
+  readonly tree?: number | undefined;
 }
 
 /** `openStore` in any environment. */
@@ -52,7 +80,21 @@ export async function openWithTransactions(
     const checks = storeChecks(store, environment.hooks, requireOpen);
     checkTransactions(transactions, store, requireOpen);
     Object.setPrototypeOf(store, withChecks(base, checks));
-    return Object.assign(store, { transactions, commitLog, close });
+    const added: Pick<OpenedStore, "put" | "delete" | "transaction"> = {
+      put: (key, value, { tree = MAIN_TREE } = {}) =>
+        store.batch([{ type: "put", key, value, tree }]),
+      delete: (key, { tree = MAIN_TREE } = {}) => store.batch([{ type: "delete", key, tree }]),
+      transaction: (body, retry = {}) => runTransaction(environment, transactions, body, retry),
+    };
+    const { put, delete: remove, transaction } = withChecks(added, OPENED_CHECKS);
+    return Object.assign(store, {
+      transactions,
+      commitLog,
+      close,
+      put,
+      delete: remove,
+      transaction,
+    });
   } catch (error) {
     await closeFiles();
     throw error;

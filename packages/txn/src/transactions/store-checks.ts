@@ -35,6 +35,7 @@ import { TIMESTAMP_MAX } from "../base/timestamp.ts";
 import { UNORDERED } from "../commit/autocommit-write.ts";
 import type { CatalogDependency, Evaluation, TreeKey } from "../commit/evaluation.ts";
 import { lockKeyIn } from "../isolation/lock-key.ts";
+import type { OpenedStore } from "./opened-store.ts";
 import { Transaction } from "./transaction.ts";
 import { Transactions } from "./transactions.ts";
 import { NAME_BYTES_MAX } from "../apply/tree-maker.ts";
@@ -62,6 +63,7 @@ const RANGE_OPTIONS: Checks = {
   gte: requireBytes,
   lt: requireBytes,
   lte: requireBytes,
+  prefix: requireBytes,
   reverse: aBoolean,
   limit: numberFrom(0),
   firstBatch: numberFrom(1),
@@ -75,7 +77,6 @@ const RANGE_OPTIONS: Checks = {
 const RANGE_CONFUSIONS = {
   start: ["gte", "gt"],
   from: ["gte", "gt"],
-  prefix: ["gte", "gt"],
   end: ["lt", "lte"],
   to: ["lt", "lte"],
 };
@@ -210,6 +211,20 @@ const transactionOptions = optionsOf(
   },
   { isolationLevel: ["isolation"], level: ["isolation"] },
 );
+
+const retryOptions = optionsOf({ attempts: integerFrom(1), deadlineMs: numberFrom(0) });
+const writeOptions = optionsOf({ tree: aTree });
+
+/** The checks of the methods that only a store from `openStore` has. */
+export const OPENED_CHECKS: CallChecks<Pick<OpenedStore, "put" | "delete" | "transaction">> = {
+  throwing: {},
+  rejecting: {
+    put: { key: requireBytes, value: requireBytes, options: writeOptions },
+    delete: { key: requireBytes, options: writeOptions },
+    // `begin` checks the other options.
+    transaction: { body: requireFunction, options: retryOptions },
+  },
+};
 
 function checkBeginOptions(name: string, options: unknown): void {
   if (typeof options !== "string") transactionOptions(name, options);

@@ -49,6 +49,7 @@ import {
 } from "./transaction-scan.ts";
 import { FREE_BYTES, WriteSet } from "../isolation/write-set.ts";
 import type { CommittingTransaction } from "../commit/committing-transaction.ts";
+import { withoutPrefix } from "../trees/prefix-range.ts";
 
 type Found = VersionedValue | undefined;
 
@@ -465,7 +466,7 @@ export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposa
    * @throws {KvsError} The errors of `get`.
    */
   scan(range: TransactionScan = {}): AsyncGenerator<Entry, void, undefined> {
-    return scanTransaction(this.#toScan(range.query), range);
+    return scanTransaction(this.#toScan(range.query), withoutPrefix(range));
   }
 
   /**
@@ -474,7 +475,7 @@ export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposa
    * need most of a range, or know your `limit`.
    */
   scanBatches(range: TransactionScan = {}): AsyncGenerator<EntryBatch, void, undefined> {
-    return scanTransactionBatches(this.#toScan(range.query), range);
+    return scanTransactionBatches(this.#toScan(range.query), withoutPrefix(range));
   }
 
   /**

@@ -42,6 +42,8 @@ export interface ScanRange {
   readonly lt?: Uint8Array;
   /** Selects keys less than or equal to this key. */
   readonly lte?: Uint8Array;
+  /** Selects keys that begin with these bytes, within the other bounds. */
+  readonly prefix?: Uint8Array | undefined;
   /** Scans in descending order, starting at the last key. Default: false. */
   readonly reverse?: boolean;
   /** Stops after this many entries. Default: no limit. */
