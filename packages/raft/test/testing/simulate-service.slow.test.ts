@@ -221,7 +221,7 @@ describe("simulateService reports a machine", () => {
     const failure = await failureOf(simulate(() => ({ apply })));
 
     expect(failure.message).toMatch(
-      /apply\(.*"delete"\}\) failed on node 4.*no such key\nTo reject/,
+      /apply\(.*"delete"\}\) failed on node 4.*no such key\nTo refuse/,
     );
     expect(failure.cause).toBe(cause);
   });
