@@ -24,13 +24,20 @@ export function parseCron(
 ): NextTime | undefined {
   if (text.includes(":")) return undefined; // the library would read a date, and run once
   let cron: Cron;
+  let isHourly: boolean;
   try {
     cron = new Cron(text, { utcOffset: 0 }); // without a function it sets no timer
+    isHourly = new CronPattern(text).hour.every(Boolean);
   } catch {
     return undefined;
   }
-  const nextLocal: NextTime = (localMs) => cron.nextRun(toDate(localMs))?.getTime() ?? Infinity;
-  const isHourly = new CronPattern(text).hour.every(Boolean);
+  const nextLocal: NextTime = (localMs) => {
+    try {
+      return cron.nextRun(toDate(localMs))?.getTime() ?? Infinity;
+    } catch {
+      return Infinity; // an expression must not be able to stop the server that evaluates it
+    }
+  };
   const firstOccurrence = (localMs: number): number => {
     const early = localMs - offsetMs(localMs - DAY_MS);
     const late = localMs - offsetMs(localMs + DAY_MS);
@@ -45,7 +52,8 @@ export function parseCron(
       if (times.length > 0) return Math.min(...times);
     }
     // Just after a gap, a skipped local time may still lie ahead.
-    let localMs = afterMs + Math.min(offsetMs(afterMs), offsetMs(afterMs - DAY_MS));
+    const gapMs = Math.max(0, offsetMs(afterMs) - offsetMs(afterMs - DAY_MS));
+    let localMs = afterMs + offsetMs(afterMs - gapMs);
     for (;;) {
       localMs = nextLocal(localMs);
       if (localMs === Infinity) return Infinity;

@@ -88,7 +88,8 @@ export class Jobs implements Workload {
   async work(program: Program): Promise<void> {
     const { database, clock, random, notes, ttlMs } = program;
     const onError = (error: unknown, job: unknown): void => {
-      if (job === undefined || !(error instanceof FailedAttempt)) notes.refused(error);
+      if (job === undefined) noteRefusal(program, error, "job-failed-by-silence");
+      else if (!(error instanceof FailedAttempt)) notes.refused(error);
     };
     while (!this.#isOver) {
       // A worker with room asks for jobs when it wakes, and so learns of its loss before a handler can finish.
