@@ -257,6 +257,11 @@ export type { MongoMemoryReplSetOpts, MongoMemoryServerOpts } from "@kvs/memory-
 export { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
 export { type KvsErrorCode };
 export { isKvsError } from "./is-kvs-error.ts";
+export {
+  decodeUserKey as decodeKey,
+  encodeKeyPrefix,
+  encodeUserKey as encodeKey,
+} from "@kvs/codec/internal";
 export { type KeyContext, type KeyProvider, type WrappedKey } from "@kvs/env";
 export {
   type AddNodeOptions,
