@@ -38,11 +38,13 @@ test("a server answers what a client of the previous release sent as that releas
   unpackFixture(`${PREVIOUS_RELEASE.name}/wire`, folder);
   const text = readFileSync(join(folder, "frames.json"), "utf8");
   const recorded = JSON.parse(text) as readonly RecordedFrame[];
-  // The client asked by itself what the cluster is like: the answer may have more members today.
-  const statusIds = recorded
+  const requests = recorded
     .filter(({ isAnswer }) => !isAnswer)
-    .flatMap(({ base64 }) => UNPACKR.unpack(Buffer.from(base64, "base64")) as Message[])
-    .flatMap(([id, code]) => (code === RequestCode.CLUSTER_STATUS ? [id] : []));
+    .flatMap(({ base64 }) => UNPACKR.unpack(Buffer.from(base64, "base64")) as Message[]);
+  // The client asked by itself what the cluster is like: the answer may have more members today.
+  const statusIds = requests.flatMap(([id, code]) =>
+    code === RequestCode.CLUSTER_STATUS ? [id] : [],
+  );
   await using server = await startStoreServer(join(folder, "store"));
   const { port } = server.server;
   const url = `ws://127.0.0.1:${port}${recorded[0]!.path}`;
@@ -73,11 +75,21 @@ test("a server answers what a client of the previous release sent as that releas
     }
   }
 
-  expect(received.toSorted(byId)).toMatchObject(expected.toSorted(byId));
+  // The response to a GET now ends with the expiry, which a released client skips.
+  const getIds = requests.flatMap(([id, code, , , innerCode]) =>
+    GET_CODES.has(code === RequestCode.WITHIN ? innerCode : code) ? [id] : [],
+  );
+  const known = received.map((message) =>
+    getIds.includes(message[0]) && message[1] === ResponseStatus.OK
+      ? message.slice(0, -1)
+      : message,
+  );
+  expect(known.toSorted(byId)).toMatchObject(expected.toSorted(byId));
 });
 
 type Message = readonly unknown[];
 
+const GET_CODES: ReadonlySet<unknown> = new Set([RequestCode.GET, RequestCode.GET_FOR_UPDATE]);
 const UNPACKR = new Unpackr({ int64AsType: "number", useRecords: false });
 /** Versions and session times: whole numbers beyond 32 bits. */
 const LONG_MIN = 2 ** 32;
