@@ -105,6 +105,7 @@ test.each([
   ["documents", 11],
   ["files", 3],
   ["history", 4],
+  ["key-value", 7],
   ["leases", 3],
   ["live-queries", 5],
   ["migrations", 5],
