@@ -8,6 +8,11 @@ shell --eval 'db.people.count()'
 get greeting
 put greeting hello
 put session:7 '{"user":"ada"}' --ttl 12h
+increment visits
+increment requests 5 --ttl 1m
+ttl greeting
+expire greeting 12h
+expire greeting never
 del greeting
 scan --prefix session: --limit 20
 find people '{"filter":{"age":{"$gt":30}},"sort":{"age":-1}}'

@@ -6,6 +6,7 @@ const COMMON_COMMANDS: Readonly<Record<string, readonly (readonly [string, strin
   Data: [
     ["shell", "open a JavaScript prompt, or run scripts"],
     ["get, put, del, scan", "read and write keys and values"],
+    ["increment, ttl, expire", "add to a counter; show or change a key's expiry"],
     ["find, count, aggregate", "query documents"],
     ["insert, update, delete", "write documents"],
     ["import, export", "read and write JSON, GeoJSON and CSV files"],

@@ -164,6 +164,7 @@ function addKeyCommands(program: Command): void {
       "set a key's value, which is stored as JSON if it parses, and otherwise as a string",
     )
     .option("--ttl <duration>", "expire the key after this duration, such as 90s or 12h")
+    .option("--keep-ttl", "keep the expiry of the existing value; --ttl then applies to a new key")
     .option(
       "--if-version <version>",
       "write only if the key has this version; 0 means that the key must not exist",
@@ -171,6 +172,23 @@ function addKeyCommands(program: Command): void {
     )
     .action(async (key: string, value: string, flags: WriteFlags, command: Command) =>
       (await load.keyValue()).put(invocationOf(command), key, value, flags),
+    );
+  writing(program.command("increment <key> [amount]"))
+    .description("add an integer to a key's value (default: 1), and print the sum")
+    .option("--ttl <duration>", "expire the key after this duration, if this command creates it")
+    .action(async (key: string, amount: string | undefined, flags: WriteFlags, command: Command) =>
+      (await load.keyValue()).increment(invocationOf(command), key, amount ?? "1", flags),
+    );
+  readingAt(program.command("ttl <key>"))
+    .description('print when a key expires, or "never"; exit code 1 if it does not exist')
+    .action(async (key: string, _flags, command: Command) =>
+      (await load.keyValue()).showExpiry(invocationOf(command), key),
+    );
+  writing(program.command("expire <key> <duration>"))
+    .description('expire a key after a duration, or "never"; exit code 1 if it does not exist')
+    .option("--if-version <version>", "write only if the key has this version", count)
+    .action(async (key: string, duration: string, flags: WriteFlags, command: Command) =>
+      (await load.keyValue()).expire(invocationOf(command), key, duration, flags),
     );
   writing(program.command("del <key>"))
     .description("delete a key; exit code 1 if it does not exist")

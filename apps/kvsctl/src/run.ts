@@ -12,7 +12,7 @@ const DASH_HINT = "(put -- before a key or value that starts with a dash: kvsctl
 
 /** Commands that write their output when they have done their work: to repeat them may do it twice. */
 const CHANGING: ReadonlySet<string> = new Set(
-  "put del insert replace update delete empty import restore add remove repair transfer commit rollback rotate rewrap create rename set grant revoke set-password".split(
+  "put increment expire del insert replace update delete empty import restore add remove repair transfer commit rollback rotate rewrap create rename set grant revoke set-password".split(
     " ",
   ),
 );
@@ -52,7 +52,9 @@ export async function main(): Promise<void> {
 
 /** Whether an option that does not exist may have been meant as a key or a value. */
 function isPerhapsKey({ code, message }: CommanderError): boolean {
-  const isOfKeys = ["get", "put", "del"].some((command) => process.argv.includes(command));
+  const isOfKeys = ["get", "put", "increment", "ttl", "expire", "del"].some((command) =>
+    process.argv.includes(command),
+  );
   return code === "commander.unknownOption" && isOfKeys && !message.includes("Did you mean");
 }
 

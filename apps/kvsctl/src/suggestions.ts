@@ -10,6 +10,7 @@ import { Command, type ErrorOptions } from "commander";
 /** Maps the names that other programs use to the top-level commands of kvsctl. */
 const OTHER_COMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
   ["set", ["put"]],
+  ["incr", ["increment"]],
   ["rm", ["del", "delete"]],
   ["remove", ["del", "delete"]],
   ["ls", ["scan", "find"]],

@@ -286,6 +286,20 @@ describe("administration", () => {
     expect(await lines("checkpoint")).toEqual(["checkpoint complete"]);
   });
 
+  test("increment adds to a key, and ttl and expire show and change its expiry", async () => {
+    expect(await values("increment", "visits", "--ttl", "1h")).toEqual([1]);
+    expect(await values("increment", "visits", "-5")).toEqual([-4]);
+    const { expiresAtMs } = (await db.kv.getEntry("visits"))!;
+    await lines("put", "visits", "7", "--keep-ttl");
+
+    expect(await lines("ttl", "visits")).toEqual([new Date(expiresAtMs!).toISOString()]);
+    expect(await lines("expire", "visits", "never")).toEqual(["visits never expires"]);
+    expect(await values("ttl", "visits", "--json")).toEqual([{ expiresAtMs: null }]);
+    expect(await failure("increment", "visits", "1.5")).toContain("must be a safe integer");
+    expect(await failure("expire", "visits", "5")).toContain("a duration such as 90s");
+    expect(await run("expire", "unknown", "1h")).toMatchObject({ exitCode: 1 });
+  });
+
   test("keys expire, are written by version, and are scanned in a range", async () => {
     for (const key of ["a", "b", "c", "d"]) await lines("put", key, "1", "--if-version", "0");
     await lines("put", "bb", "1", "--ttl", "1ms");

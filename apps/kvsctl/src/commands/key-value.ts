@@ -16,10 +16,8 @@ export function get(
 ): Promise<void> {
   return withSource(invocation, async (database) => {
     const entry = await database.kv.getEntry(parseKey(key));
-    if (entry === undefined) {
-      process.exitCode = 1;
-      if (invocation.output.isTerminal) process.stderr.write(`kvsctl: key ${key} not found\n`);
-    } else if (
+    if (entry === undefined) reportMissing(invocation, key);
+    else if (
       typeof entry.value === "string" &&
       !invocation.output.isJson &&
       extendedJson === undefined
@@ -29,8 +27,26 @@ export function get(
   });
 }
 
+function reportMissing({ output }: Invocation, key: string): void {
+  process.exitCode = 1;
+  if (output.isTerminal) process.stderr.write(`kvsctl: key ${key} not found\n`);
+}
+
+/** Prints when a key expires. The exit code is 1 if the key is missing. */
+export function showExpiry(invocation: Invocation, key: string): Promise<void> {
+  const { output } = invocation;
+  return withSource(invocation, async (database) => {
+    const entry = await database.kv.getEntry(parseKey(key));
+    if (entry === undefined) return reportMissing(invocation, key);
+    const { expiresAtMs = null } = entry;
+    if (output.isJson) await output.line(JSON.stringify({ expiresAtMs }));
+    else await output.line(expiresAtMs === null ? "never" : new Date(expiresAtMs).toISOString());
+  });
+}
+
 export interface WriteFlags {
   readonly ttl?: string;
+  readonly keepTtl?: boolean;
   readonly ifVersion?: number;
 }
 
@@ -39,11 +55,9 @@ export function put(
   invocation: Invocation,
   key: string,
   value: string,
-  { ttl, ifVersion }: WriteFlags,
+  { ttl, keepTtl = false, ifVersion }: WriteFlags,
 ): Promise<void> {
-  const ttlMs = ttl === undefined ? undefined : durationMsOf(ttl);
-  if (ttl !== undefined && ttlMs === undefined)
-    throw new CommandFailure(`--ttl must be a duration such as 90s or 12h, but got ${ttl}`);
+  const ttlMs = ttl === undefined ? undefined : ttlMsOf("--ttl", ttl);
   const notes = { losses: [] };
   const parsed = fromJsonOrText(value, notes);
   noteLosses(notes);
@@ -51,12 +65,54 @@ export function put(
   if (parsed === value) warnOfText("value", value, /^\s*[{["]/);
   return withSource(invocation, async (database) => {
     const { version } = await database.kv.put(parseKey(key), parsed, {
+      keepTtl,
       ...(ttlMs !== undefined && { ttlMs }),
       ...(ifVersion !== undefined && { ifVersion }),
     });
     if (invocation.output.isJson) await invocation.output.value({ version });
     else await invocation.output.say(`put ${key} (version ${version})`);
   });
+}
+
+/** Adds to a key's value, and prints the sum. */
+export function increment(
+  invocation: Invocation,
+  key: string,
+  amount: string,
+  { ttl }: WriteFlags,
+): Promise<void> {
+  if (!/^[+-]?\d+$/.test(amount) || !Number.isSafeInteger(Number(amount)))
+    throw new CommandFailure(`the amount must be a safe integer, but got ${amount}`);
+  const options = ttl === undefined ? {} : { ttlMs: ttlMsOf("--ttl", ttl) };
+  if (typeof parseKey(key) === "string") warnOfText("key", key, /^\s*\[/);
+  return withSource(invocation, async (database) => {
+    const sum = await database.kv.increment(parseKey(key), Number(amount), options);
+    await invocation.output.line(String(sum));
+  });
+}
+
+/** Sets or removes a key's expiry. The exit code is 1 if the key is missing. */
+export function expire(
+  invocation: Invocation,
+  key: string,
+  duration: string,
+  { ifVersion }: WriteFlags,
+): Promise<void> {
+  const ttlMs = duration === "never" ? null : ttlMsOf('an expiry other than "never"', duration);
+  const condition = ifVersion === undefined ? {} : { ifVersion };
+  return withSource(invocation, async (database) => {
+    const exists = await database.kv.expire(parseKey(key), ttlMs, condition);
+    if (!exists) process.exitCode = 1;
+    const change = ttlMs === null ? `${key} never expires` : `${key} expires in ${duration}`;
+    if (invocation.output.isJson) await invocation.output.value({ exists });
+    else await invocation.output.say(exists ? change : `key ${key} not found`);
+  });
+}
+
+function ttlMsOf(name: string, duration: string): number {
+  const ttlMs = durationMsOf(duration);
+  if (ttlMs !== undefined) return ttlMs;
+  throw new CommandFailure(`${name} must be a duration such as 90s or 12h, but got ${duration}`);
 }
 
 /** A shell takes the quotes out of `{"x":1}`: what arrives is no JSON, and stored as text. */
