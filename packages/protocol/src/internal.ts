@@ -111,7 +111,7 @@ export { type GatewayCursorContext } from "./hosting/gateway-host.ts";
 export { hostedExecutor } from "./hosting/hosted-executor.ts";
 export { tooLateForHttp } from "./hosting/http-gateway.ts";
 export { PARTICIPANTS_MAX, acrossGlobalId, acrossPartOf } from "./requests/across-requests.ts";
-export { aggregateRequest } from "./requests/aggregate.ts";
+export { FIND_STAGE, PROJECT_RELATED_STAGE, aggregateRequest } from "./requests/aggregate.ts";
 export { type ItemWriter, NOTHING, NUMBER } from "./requests/answer-formats.ts";
 export {
   CATALOG_OPTIONS,
@@ -152,6 +152,7 @@ export {
   noDocumentValue,
   noFilter,
   queryDocument,
+  readQueryDocument,
 } from "./requests/query-document.ts";
 export { TAIL_WAIT_MS } from "./requests/query-requests.ts";
 export {

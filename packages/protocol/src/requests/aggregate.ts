@@ -32,6 +32,13 @@ const READS_MAX = 64;
 /** Their names in an audit record, with every character escaped. None is left out, and the line still fits. */
 const READS_CHARACTERS_MAX = 49_500;
 
+/**
+ * The internal stages that read related documents: see query's relation-stages.ts. An older server
+ * refuses them by name.
+ */
+export const FIND_STAGE = "$_findWithRelations";
+export const PROJECT_RELATED_STAGE = "$_projectRelated";
+
 /** A pipeline with its options. */
 export interface Aggregation extends Pick<
   FindQuery,
@@ -131,7 +138,7 @@ function addReads(pipeline: unknown, names: Set<string>): void {
     const union = at(stage, "$unionWith");
     const name = nameIn(at(join, "from") ?? union);
     if (name !== undefined) names.add(name);
-    addReads(at(join ?? union, "pipeline"), names);
+    addReads(at(join ?? union ?? at(stage, FIND_STAGE), "pipeline"), names);
     const facets = at(stage, "$facet");
     if (isDocument(facets)) for (const [, facet] of entriesOf(facets)) addReads(facet, names);
   }

@@ -1,14 +1,22 @@
 /** The filters of a request, which tell a long lookup what to look for: execution/rule-bindings.ts. */
-import { type DocumentValue, type Turns, decodeExactInTurns } from "@kvs/codec/internal";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  type Turns,
+  decodeExactInTurns,
+  isDocument,
+} from "@kvs/codec/internal";
 import {
   type AggregateRequest,
   type DataRequest,
   Encoded,
+  FIND_STAGE,
   type FindQuery,
   QUERY_LIMITS,
   QUERY_VALUES_MAX,
   aggregateRequest,
   decodeQuerySoon,
+  readQueryDocument,
 } from "@kvs/protocol/internal";
 import type { RuledQuery } from "../../execution/rule-bindings.ts";
 import { memberAt } from "../../language/document-path.ts";
@@ -66,6 +74,9 @@ async function pipelineFilter(
   const { reads } = aggregateRequest("", { pipeline: pipeline as object[] });
   if (reads.includes(collection)) return EVERYTHING;
   const [first] = pipeline;
+  const find = memberAt(first, FIND_STAGE);
+  if (isDocument(find))
+    return (await queryPlan(readQueryDocument(find as DocumentObject), turns)).filter;
   const filter =
     memberAt(first, "$match") ??
     memberAt(memberAt(first, "$geoNear"), "query") ??

@@ -77,10 +77,10 @@ interface KnownLists {
 /** Points the slots below `as` into the table's encoded matches, so that neither side is decoded. */
 function joiningSlots(
   next: SlotSink,
-  { as, localPath }: Lookup,
+  { as, localPath, inner: { joinsRelations } }: Lookup,
   matches: JoinMatches,
 ): Omit<SlotSink, "begin"> | undefined {
-  if (localPath === undefined || as.length > 1) return undefined;
+  if (localPath === undefined || as.length > 1 || joinsRelations === true) return undefined;
   if (localPath.some((name) => indexOfName(name) >= 0)) return undefined;
   const inner = next.slots.filter(({ path }) => path[0] === as[0]);
   const finder = new SlotFinder(inner, 1);

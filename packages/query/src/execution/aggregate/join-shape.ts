@@ -90,15 +90,19 @@ function varyingVariables({ call, variables, inner }: Lookup): ReadonlySet<strin
 }
 
 function shapeOfFields(
-  { variables, pipeline }: Lookup,
+  { call, variables, pipeline }: Lookup,
   localPath: readonly string[],
   filter: AnyDocument | undefined,
 ): JoinShape | undefined {
   // A variable that nothing reads is evaluated all the same, and may fail.
   if (variables.length > 0) return undefined;
   const path = pipeline.leading?.joinPath;
+  const keysOf: JoinSide["keysOf"] = (run) => {
+    const values = localValues(run, localPath, call.within);
+    return values.length === 0 ? [undefined] : values; // no joined document has this key
+  };
   return {
-    local: { paths: [localPath], keysOf: (run) => localValues(run, localPath) },
+    local: { paths: [localPath], keysOf },
     foreign: path === undefined ? undefined : filter && { ...foreignField(path), path, filter },
   };
 }
@@ -125,9 +129,14 @@ export function attempt<T>(
   }
 }
 
-/** The values of the `localField` of `run.root`. */
-export function localValues(run: Evaluation, path: readonly string[]): readonly DocumentValue[] {
+/** The values of the `localField` of `run.root`. Only the join of a relation may find none. */
+export function localValues(
+  run: Evaluation,
+  path: readonly string[],
+  { joinsRelations }: PipelineContext,
+): readonly DocumentValue[] {
   const values = run.weigh(elementsAt(run.root, path, 0));
+  if (joinsRelations === true) return values.filter((value) => value !== null);
   return values.length === 0 ? [null] : values;
 }
 

@@ -10,6 +10,8 @@ import {
   memberOf,
 } from "@kvs/codec/internal";
 import { quote } from "@kvs/env/internal";
+import { FIND_STAGE } from "@kvs/protocol/internal";
+import { type Collation, parseCollation } from "../../language/collation/collation.ts";
 import { idOf } from "../../rows/document-id.ts";
 import { elementsAt } from "../distinct.ts";
 import { type Value, isArray } from "../../language/expression/evaluation.ts";
@@ -18,6 +20,7 @@ import { isUnsteady } from "../../plans/expression-bounds.ts";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
 import { EncodedList, EncodedPath } from "./encoded-parts.ts";
 import { equalityJoin } from "./equality-join.ts";
+import { joinById } from "./join-by-id.ts";
 import { localValues } from "./join-shape.ts";
 import { type StageMemory } from "./pipeline-memory.ts";
 import { PipelineQuery, joinFilter, joinPathOf } from "./pipeline-query.ts";
@@ -48,6 +51,7 @@ export function isSource(stage: GivenStage | undefined): boolean {
   const name = stage?.name ?? "";
   return (
     name === "$documents" ||
+    name === FIND_STAGE ||
     Object.hasOwn(RANKED_STAGES, name) ||
     Object.hasOwn(FUSION_STAGES, name)
   );
@@ -132,7 +136,8 @@ async function lookup(call: StageCall): Promise<Stage> {
     ? call.path(members.get("localField"), "localField")
     : undefined;
   const join: Join = { call, values: localPath && [] };
-  const inner = { ...call.inner(variables.map(([name]) => name)), join };
+  const collation = await collationOfJoin(call, from);
+  const inner = { ...call.inner(variables.map(([name]) => name)), join, collation };
   if (localPath !== undefined) {
     const foreignPath = call.outputPath(members.get("foreignField"), "foreignField");
     const test = { name: JOIN_STAGE, operand: foreignPath.join("."), at: call.at };
@@ -149,7 +154,7 @@ async function lookup(call: StageCall): Promise<Stage> {
         ([name, evaluate]) => [name, evaluation.weigh(evaluate(evaluation))] as const,
       );
       call.enter(inner, bound);
-      const wanted = localPath && localValues(evaluation, localPath);
+      const wanted = localPath && localValues(evaluation, localPath, call.within);
       memory.add(bound.reduce((bytes, [, value]) => bytes + heapBytes(value), heapBytes(wanted)));
       return wanted;
     });
@@ -164,7 +169,15 @@ async function lookup(call: StageCall): Promise<Stage> {
   );
   const as = call.outputPath(members.get("as"), "as");
   const compiled = { call, as, localPath, variables: givenVariables, pipeline, inner, find };
-  return equalityJoin(compiled, plain);
+  return joinById(compiled, equalityJoin(compiled, plain));
+}
+
+async function collationOfJoin(
+  { run, within }: StageCall,
+  from: string | undefined,
+): Promise<Collation | undefined> {
+  if (within.joinsRelations !== true || from === undefined) return within.collation;
+  return parseCollation(await run.collationOf(from));
 }
 
 function lookupMembers(call: StageCall): Members {

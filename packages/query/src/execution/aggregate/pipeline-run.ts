@@ -210,6 +210,11 @@ export class PipelineRun extends ManyFields implements Turns {
     throw protocolError("PROTOCOL_BAD_REQUEST", message);
   }
 
+  /** The own collation of a collection that `open` was given. A collection with rules has none. */
+  collationOf(collection: string): Soon<object | undefined> {
+    return this.isRuled ? undefined : this.#documents.source(collection).collation?.();
+  }
+
   /** For a filter that is only tested on documents. */
   get noSource(): DocumentSource {
     return this.#sourceOf("pipeline", undefined);

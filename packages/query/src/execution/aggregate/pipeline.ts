@@ -21,6 +21,7 @@ import { needOf } from "./input-needs.ts";
 import { JOINING_STAGES, isSource } from "./joining-stages.ts";
 import { type PipelineQuery, takeQuery } from "./pipeline-query.ts";
 import { RANKED_STAGES } from "./ranked-stages.ts";
+import { RELATION_STAGES } from "./relation-stages.ts";
 import { rewriteStages } from "./rewrite-stages.ts";
 import { FUSION_STAGES, scoreStage } from "./score-stages.ts";
 import {
@@ -48,6 +49,7 @@ const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
     ...GROUP_STAGES,
     ...BUCKET_STAGES,
     ...JOINING_STAGES,
+    ...RELATION_STAGES,
     ...WINDOW_STAGES,
     ...GAP_STAGES,
     ...RANKED_STAGES,
@@ -86,7 +88,7 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
 const HOLDS_QUERIES: ReadonlySet<string> = new Set([
   "$match",
   GEO_NEAR,
-  ...Object.keys({ ...JOINING_STAGES, ...RANKED_STAGES, ...FUSION_STAGES }),
+  ...Object.keys({ ...JOINING_STAGES, ...RELATION_STAGES, ...RANKED_STAGES, ...FUSION_STAGES }),
 ]);
 
 export interface Pipeline {

@@ -2,8 +2,9 @@
  * Lists a slow pipeline with all its stages and its whole time. Its text has `?` for each value, as
  * that of a query has (query-text.ts), and is also its shape.
  */
-import { type DocumentValue, entriesIn } from "@kvs/codec/internal";
+import { type DocumentObject, type DocumentValue, entriesIn } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
+import { FIND_STAGE, readQueryDocument } from "@kvs/protocol/internal";
 import { isArray } from "../../language/expression/evaluation.ts";
 import { NO_COLLECTION } from "../../plans/describe-plan.ts";
 import { type SlowRun, isSlow, logSlowQuery } from "../../plans/document-search.ts";
@@ -49,7 +50,8 @@ export function listIfSlow(
   const source = run.source(collection);
   // A pipeline that is only a query or a search is listed as such.
   const writes = given.some(({ name }) => name === "$out" || name === "$merge");
-  if (source.slowQueries === undefined || (!writes && calls.length <= Number(!leading))) return;
+  const isOneQuery = calls.length <= Number(!leading) && calls[0]?.name !== FIND_STAGE;
+  if (source.slowQueries === undefined || (!writes && isOneQuery)) return;
   if (leading === undefined) calls[0]!.isUnlisted = true;
   else leading.leaveUnlisted();
   run.onClose = () => {
@@ -64,7 +66,8 @@ export function listIfSlow(
 
 /** Adds what the query and the joins have examined, and what the last stage has returned. */
 function addFigures(meter: QueryMeter, { leading, calls }: Pipeline): void {
-  const ofQuery = leading === undefined ? calls[0]!.query : leading.latest?.meter;
+  const ofQuery =
+    leading === undefined ? (calls[0]!.execution?.meter ?? calls[0]!.query) : leading.latest?.meter;
   const parts = [...(ofQuery === undefined ? [] : [ofQuery]), ...calls.map(({ report }) => report)];
   for (const { keysExamined = 0, documentsExamined = 0, documentsReturned } of parts) {
     meter.keysExamined += keysExamined;
@@ -75,7 +78,9 @@ function addFigures(meter: QueryMeter, { leading, calls }: Pipeline): void {
 
 function queryOf({ leading, calls }: Pipeline): Pick<SlowRun, "plan" | "wanted" | "example"> {
   const plan = calls[0]?.query?.plan ?? NO_COLLECTION;
-  return leading?.latest?.slowRun ?? { plan, wanted: [], example: undefined };
+  return (
+    (leading?.latest ?? calls[0]?.execution)?.slowRun ?? { plan, wanted: [], example: undefined }
+  );
 }
 
 type NamedOperand = readonly [name: string, operand: DocumentValue];
@@ -102,6 +107,7 @@ class StagePrinter {
     if (name === "$sort")
       return members(([, order]) => (order === 1 || order === -1 ? `${order}` : "?"));
     if (Object.hasOwn(RANKED_STAGES, name)) return members(() => "?");
+    if (name === FIND_STAGE) return this.#findWithRelations(operand as DocumentObject);
     if (name === "$facet") return members(([, stages]) => this.#pipeline(stages));
     if (!WITH_PIPELINES.has(name))
       return OF_EXPRESSIONS.has(name) ? printExpression(operand, true) : "?";
@@ -109,6 +115,14 @@ class StagePrinter {
     const variables = new Map(entriesIn(operand)).get("let") ?? {};
     for (const [variable] of entriesIn(variables)) this.#variables.push(variable);
     return members((member) => this.#memberOfJoin(member));
+  }
+
+  #findWithRelations(operand: DocumentObject): string {
+    const { filter = {} } = readQueryDocument(operand);
+    return print([
+      ["filter", this.#filter(filter as DocumentValue)],
+      ["pipeline", this.#pipeline(operand["pipeline"]!)],
+    ]);
   }
 
   #memberOfJoin([name, value]: NamedOperand): string {

@@ -42,7 +42,7 @@ import {
 } from "../../language/expression/expression-compiler.ts";
 import { Call, describe, errorAt } from "../../language/expression/operator.ts";
 import { PathReader, type Paths } from "../../language/stored/path-reader.ts";
-import type { Offer } from "../query-execution.ts";
+import type { Offer, QueryExecution } from "../query-execution.ts";
 import { sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortSpec, byScore, parseSort } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
@@ -119,6 +119,8 @@ export interface PipelineContext {
   readonly metaNames: () => ReadonlySet<keyof DocumentMeta>;
   /** Set for the pipelines of `collection.search`, whose scores of vectors are not those of Atlas. */
   readonly hasNativeScores?: true;
+  /** Set for the joins that read related documents: rule 3 of relation-stages.ts. */
+  readonly joinsRelations?: true;
   readonly collation: Collation | undefined;
   /** The scope holds the name of every variable from the start. A join sets their values for each outer document. */
   readonly scope: ExpressionScope & { readonly variables: Map<string, DocumentValue> };
@@ -147,6 +149,8 @@ export class StageCall extends Call {
   readonly report: Report;
   /** Set by a search when it ends: how it has read its index. */
   query: Explanation | undefined;
+  /** Set by a first stage that runs a query of its own. */
+  execution: QueryExecution | undefined;
   /** Set by a stage that can run on a list of decoded documents. */
   decoded: DecodedStage | undefined;
   /** The calls between the pipeline's query and this one. */
