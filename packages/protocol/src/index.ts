@@ -35,18 +35,28 @@ export {
 export {
   type FieldOperators,
   type Filter,
+  type IndexOf,
   type Path,
   type Projected,
   type SortOf,
   type TypedCollection,
+  type TypedCursor,
   type Update,
 } from "./api/typed/typed-collection.ts";
-export { type DatabaseDefinition, defineDatabase } from "./api/typed/definition.ts";
+export {
+  type CollectionDefinition,
+  type DatabaseDefinition,
+  type QueueDefinition,
+  type RelationDefinition,
+  defineDatabase,
+} from "./api/typed/definition.ts";
+export type { StandardSchema } from "./data/standard-schema.ts";
 export type {
   ChangeOf,
   DefinedCollection,
   DefinedQueue,
   DocumentOf,
+  TypedCalls,
   TypedDatabase,
   TypedPast,
   TypedRuledDatabase,
@@ -92,7 +102,12 @@ export {
 } from "./api/migrations/migrate.ts";
 export type { CollectionPlan, MigrationPlan } from "./api/migrations/migration-plan.ts";
 export type { MigrationProgress, MigrationStatus } from "./api/migrations/migration-record.ts";
-export type { Migration, MigrationStep, WalkOptions } from "./api/migrations/migration.ts";
+export type {
+  DocumentRewrite,
+  Migration,
+  MigrationStep,
+  WalkOptions,
+} from "./api/migrations/migration.ts";
 export { type Backups, type AnyDatabase, type Database, ExecutorDatabase } from "./api/database.ts";
 export type { DatabaseStats, TransactionFigures, HistoryStatus } from "./data/database-stats.ts";
 export {
@@ -152,6 +167,7 @@ export {
   type Completion,
   type FacetBucket,
   type FacetOptions,
+  type FacetValues,
   type SearchHighlight,
   type SearchHit,
   type SearchOptions,

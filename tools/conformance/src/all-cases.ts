@@ -23,6 +23,7 @@ import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
 import { FIELD_CASES } from "./cases/field-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
 import { QUEUE_CASES } from "./cases/queue-cases.ts";
+import { RELATION_CASES } from "./cases/relation-cases.ts";
 import { RULES_CASES } from "./cases/rules-cases.ts";
 import { SCHEMA_CASES } from "./cases/schema-cases.ts";
 import { SCAN_CASES } from "./cases/scan-cases.ts";
@@ -54,6 +55,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...SCHEMA_CASES,
   ...DEFINITION_CASES,
   ...DECLARATION_CASES,
+  ...RELATION_CASES,
   ...CATALOG_CASES,
   ...PLAN_CASES,
   ...AGGREGATE_CASES,
@@ -86,6 +88,7 @@ export const APPLICATION_CASES: readonly ConformanceCase[] = [
   ...AT_COMMIT_CASES,
   ...DEFINITION_CASES,
   ...DECLARATION_CASES,
+  ...RELATION_CASES,
   ...PAGING_CASES,
   ...LEASE_CASES,
   ...MIGRATION_CASES,

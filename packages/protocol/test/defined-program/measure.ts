@@ -1,11 +1,12 @@
 /**
- * Prints the processor time that each part of the large program adds to the compiler's, as the median of three runs. Like a user's
- * program, it is compiled against declarations. An argument names another `tsc`. It needs Linux.
+ * Prints the processor time that each part of two programs adds to the compiler's, as the median of three runs. Like a user's
+ * program, each is compiled against declarations. An argument names another `tsc`. It needs Linux.
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LARGE_PROGRAM } from "./large-program.ts";
+import { REPORT_PROGRAM } from "./report-program.ts";
 
 const compiler = process.argv[2] ?? "tsc";
 const folder = mkdtempSync(join(import.meta.dirname, "../.scratch-"));
@@ -28,15 +29,20 @@ try {
     files: ["program.ts"],
   };
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
+  for (const program of [LARGE_PROGRAM, REPORT_PROGRAM]) measure(program);
+} finally {
+  rmSync(folder, { recursive: true });
+}
+
+function measure(program: Readonly<Record<string, string>>): void {
+  writeFileSync(join(folder, "program.ts"), "");
   let before = 0;
-  for (const [part, text] of Object.entries(LARGE_PROGRAM)) {
+  for (const [part, text] of Object.entries(program)) {
     writeFileSync(join(folder, "program.ts"), `${text}\n`, { flag: "a" });
     const seconds = Array.from({ length: 3 }, compileSeconds).toSorted((a, b) => a - b)[1]!;
     process.stdout.write(`${part}: ${(seconds - before).toFixed(2)} s\n`);
     before = seconds;
   }
-} finally {
-  rmSync(folder, { recursive: true });
 }
 
 function compileSeconds(): number {

@@ -171,7 +171,7 @@ orders.aggregate([{ $set: { n: 1 } }, { $match: { n: 1 } }]);
 // @ts-expect-error -- $mtach
 orders.aggregate([{ $mtach: {} }]);
 // @ts-expect-error -- $gruop
-orders.aggregate([{ $unwind: "$a" }, { $gruop: {} }]);
+orders.aggregate([{ $redact: "$a" }, { $gruop: {} }]);
 // @ts-expect-error -- totla
 orders.aggregate([{ $match: { number: 1, totla: 1 } }]);
 // @ts-expect-error -- totla

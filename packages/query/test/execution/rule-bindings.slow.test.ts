@@ -70,6 +70,22 @@ const CALLS: ((site: Site, team: string) => Promise<unknown>)[] = [
   ({ db }) => db.collection("tasks").find({ sort: BY_ID }).toArray(),
 ];
 
+test("a query with relations names its team to a long lookup, as a plain query does", () =>
+  withSite({ read: IN_TEAMS }, async ({ db, ada }) => {
+    await db.collection("members").setRules({ read: { user: "$$user.sub" } });
+    const relations = { member: { one: "members", localField: "team" } } as const;
+    const tasks = ada
+      .with({ collections: { members: {}, tasks: { relations } } })
+      .collection("tasks");
+
+    const found = await tasks
+      .find({ filter: { team: "red" }, after: "", with: { member: true } })
+      .page();
+
+    expect(found.documents).toMatchObject([{ _id: "red", member: { user: "ada" } }]);
+    await expect(tasks.findOne({}, { with: { member: true } })).rejects.toThrow(TOO_LARGE);
+  }));
+
 test.each<object>([
   IN_TEAMS,
   { team: { $nin: "$$teams" } },

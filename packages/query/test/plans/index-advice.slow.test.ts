@@ -153,6 +153,25 @@ test("the example of a query finds the same documents, and a long one is not kep
     expect(exampleOf(planOf({ filter: { name: "x".repeat(5000) } }))).toBeUndefined();
   }));
 
+test("a slow query with relations is listed once and without values, with the advice for its filter", () =>
+  withThings(async (_, database) => {
+    const relations = { same: { many: "things", localField: "n", foreignField: "n" } } as const;
+    const things = database.with({ collections: { things: { relations } } }).collection("things");
+
+    await things.find({ filter: { group: 1 }, with: { same: { limit: 77 } } }).toArray();
+
+    const { queries } = await hostedExecutor(database).execute({ type: "slowQueries" }, {});
+    expect(queries.filter(({ text }) => text.includes("group: ?"))).toMatchObject([
+      {
+        text:
+          '[{$_findWithRelations: {filter: {group: ?}, pipeline: [{$lookup: {from: "things", ' +
+          'localField: "n", foreignField: "n", as: "same", pipeline: [{$limit: ?}]}}]}}]',
+        count: 1,
+        suggestedIndex: { group: 1 },
+      },
+    ]);
+  }));
+
 test("a slow pipeline is listed once and without values, with the advice for its query", () =>
   withThings(async (things, database) => {
     const pipeline = [{ $match: { $expr: { $eq: ["$n", "$$own"] }, name: { $ne: "$secret" } } }];

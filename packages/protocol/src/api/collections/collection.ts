@@ -98,6 +98,7 @@ import {
   type RulesExplanation,
   checkedClaims,
 } from "../../data/document-rules.ts";
+import { RelatedReads } from "./related-reads.ts";
 import type { CollectionRules } from "./collection-rules.ts";
 import { encodeDocumentRules } from "../../requests/rules-requests.ts";
 
@@ -423,6 +424,12 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * ```
    */
   deleteMany(filter: object, options?: DeleteManyOptions): Promise<DeleteResult>;
+  /** Updates the first matching document or inserts one, and returns the new document. */
+  findOneAndUpdate(
+    filter: object,
+    update: object,
+    options: UpdateOneOptions & ReturnOptions & ReturningUpsert,
+  ): Promise<Stored<T, Id>>;
   /**
    * Updates the first matching document, and returns it as it was before the update. Pass
    * `returnDocument: "after"` to get the updated document instead.
@@ -440,6 +447,12 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
     update: object,
     options?: UpdateOneOptions & ReturnOptions,
   ): Promise<Stored<T, Id> | undefined>;
+  /** Replaces the first matching document or inserts one, and returns the new document. */
+  findOneAndReplace(
+    filter: object,
+    replacement: Written<T, Id>,
+    options: ReplaceOneOptions & ReturnOptions & ReturningUpsert,
+  ): Promise<Stored<T, Id>>;
   /**
    * Replaces the first matching document, and returns it as it was before. Pass
    * `returnDocument: "after"` to get the new document instead.
@@ -534,6 +547,12 @@ export type AggregateOptions = Omit<Aggregation, "pipeline" | "explain" | "makes
 
 export type FindOneOptions = Omit<FindQuery, "filter" | "limit"> & DocumentReadOptions;
 
+/** The options with which `findOneAndUpdate` and `findOneAndReplace` always return a document. */
+export interface ReturningUpsert {
+  readonly upsert: true;
+  readonly returnDocument: "after";
+}
+
 export interface DocumentCondition {
   /**
    * Throws `VERSION_MISMATCH` unless the document has this `_version`. With 0, the document must
@@ -545,6 +564,11 @@ export interface DocumentCondition {
 export interface UpdateOptions extends DocumentCondition {
   /** Inserts the document if it is missing. Default: false. */
   readonly upsert?: boolean;
+}
+
+interface RelatedQuery extends FindQuery {
+  /** A `RelatedReads`, if the call came through a typed handle. */
+  readonly with?: unknown;
 }
 
 const READS: CallerContext = { decodes: true };
@@ -647,9 +671,24 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   }
 
   /** @throws {KvsError} `BAD_OPTION`. */
-  find(query: FindQuery = {}, options?: DocumentReadOptions): Cursor<Stored<T, Id>> {
+  find(given: RelatedQuery = {}, options?: DocumentReadOptions): Cursor<Stored<T, Id>> {
     const source = { collection: this.name, readers: this.#readers };
-    return new ExecutorCursor(this.#reader(options), source, query, reading(options));
+    const [reader, context] = [this.#reader(options), reading(options)];
+    if (given?.with === undefined) return new ExecutorCursor(reader, source, given, context);
+    const { with: related, ...query } = given;
+    if (!(related instanceof RelatedReads)) {
+      const message =
+        `the option "with" needs relations, but this handle knows none of collection "${this.name}"; ` +
+        "declare them in a definition, and use db.with(definition)";
+      throw badArgument("with", message);
+    }
+    if (related.isEmpty) return new ExecutorCursor(reader, source, query, context);
+    return new ExecutorCursor(
+      related.over(reader),
+      { ...source, hasRelations: true },
+      query,
+      context,
+    );
   }
 
   async findOne(
@@ -799,24 +838,22 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     return { deletedCount: deleted };
   }
 
-  findOneAndUpdate(
+  findOneAndUpdate<Result>(
     filter: object,
     update: object,
     options?: WriteOptions,
-  ): Promise<Stored<T, Id> | undefined> {
-    return this.#writes.writeAndReturn(WRITE_METHODS.findOneAndUpdate, [filter, update, options]);
+  ): Promise<Result> {
+    const method = WRITE_METHODS.findOneAndUpdate;
+    return this.#writes.writeAndReturn(method, [filter, update, options]) as Promise<Result>;
   }
 
-  findOneAndReplace(
+  findOneAndReplace<Result>(
     filter: object,
     replacement: T,
     options?: WriteOptions,
-  ): Promise<Stored<T, Id> | undefined> {
-    return this.#writes.writeAndReturn(WRITE_METHODS.findOneAndReplace, [
-      filter,
-      replacement,
-      options,
-    ]);
+  ): Promise<Result> {
+    const method = WRITE_METHODS.findOneAndReplace;
+    return this.#writes.writeAndReturn(method, [filter, replacement, options]) as Promise<Result>;
   }
 
   findOneAndDelete(filter: object, options?: WriteOptions): Promise<Stored<T, Id> | undefined> {
@@ -987,7 +1024,8 @@ function queryOf(
   if (typeof options !== "object" || options === null) return { query, read: options };
   const read: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(options)) {
-    (FIND_QUERY.has(name) && name !== "filter" ? query : read)[name] = value;
+    const isOfQuery = name === "with" || (FIND_QUERY.has(name) && name !== "filter");
+    (isOfQuery ? query : read)[name] = value;
   }
   return { query, read };
 }

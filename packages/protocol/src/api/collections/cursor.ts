@@ -173,6 +173,8 @@ const IS_CURSOR_GONE: ReadonlySet<string> = new Set(["CONNECTION_LOST", "SHUTTIN
 interface CursorSource {
   readonly collection: string;
   readonly readers: LiveReaders | undefined;
+  /** Whether the cursor's executor adds related documents. */
+  readonly hasRelations?: boolean;
 }
 
 /** Implements `Cursor` over an executor. */
@@ -181,6 +183,7 @@ export class ExecutorCursor<T> implements Cursor<T> {
   readonly #collection: string;
   readonly #context: CallerContext;
   readonly #readers: LiveReaders | undefined;
+  readonly #hasRelations: boolean;
   #query: FindQuery;
   #isUsed = false;
 
@@ -190,12 +193,13 @@ export class ExecutorCursor<T> implements Cursor<T> {
 
   constructor(
     executor: Executor,
-    { collection, readers }: CursorSource,
+    { collection, readers, hasRelations = false }: CursorSource,
     query: FindQuery,
     context: CallerContext,
   ) {
     this.#executor = executor;
     this.#readers = readers;
+    this.#hasRelations = hasRelations;
     this.#collection = collection;
     this.#query = query;
     this.#context = context;
@@ -260,7 +264,7 @@ export class ExecutorCursor<T> implements Cursor<T> {
     ended: CancelSignal,
     signal: { readonly aborted: boolean } | undefined,
   ): AsyncGenerator<T, void, undefined> {
-    this.#use();
+    this.#useToFollow();
     const [collection, query] = [this.#collection, this.#query];
     const request = {
       type: "tail",
@@ -288,7 +292,7 @@ export class ExecutorCursor<T> implements Cursor<T> {
   }
 
   live(options?: LiveOptions): AsyncGenerator<LiveResult<T>, void, undefined> {
-    this.#use();
+    this.#useToFollow();
     const fields = { collection: this.#collection, query: this.#query };
     const [executor, context, readers] = [this.#executor, this.#context, this.#readers];
     return liveResults({ executor, fields, context, readers }, options) as never;
@@ -296,7 +300,7 @@ export class ExecutorCursor<T> implements Cursor<T> {
 
   /** Gives the query to a group. It has a name in place of a symbol, since a program may have two copies of this package. */
   "~source"(): GroupedSource {
-    this.#use();
+    this.#useToFollow();
     const [executor, context, readers] = [this.#executor, this.#context, this.#readers];
     if (readers === undefined) throw liveInTransaction();
     const fields = withEncodedQuery({ collection: this.#collection, query: this.#query });
@@ -367,6 +371,16 @@ export class ExecutorCursor<T> implements Cursor<T> {
   #use(): void {
     this.#requireUnused();
     this.#isUsed = true;
+  }
+
+  /** As `#use`, for a call that follows the changes of the cursor's collection alone. */
+  #useToFollow(): void {
+    if (this.#hasRelations) {
+      const message =
+        'live queries and tail cannot read relations; remove the option "with", and follow each collection separately';
+      throw protocolError("BAD_OPTION", message);
+    }
+    this.#use();
   }
 
   #requireUnused(): void {

@@ -194,7 +194,18 @@ export function answerWithLongs(
 
 function keepsFields(aggregation: Uint8Array): boolean {
   const { pipeline } = decodeDocument(aggregation, QUERY_LIMITS) as { pipeline: object[] };
-  return pipeline.every((stage) => KEEPS_FIELDS.test(String(Object.keys(stage ?? {}))));
+  return pipeline.every(
+    (stage) =>
+      KEEPS_FIELDS.test(String(Object.keys(stage ?? {}))) &&
+      !computes((stage as Members)["$project"] ?? {}),
+  );
+}
+
+/** Whether a `$project` has an expression, whose result may take the name of a declared long. */
+function computes(projection: unknown): boolean {
+  if (typeof projection === "number" || typeof projection === "boolean") return false;
+  if (!isContainer(projection) || Array.isArray(projection)) return true;
+  return Object.entries(projection).some(([name, each]) => name.startsWith("$") || computes(each));
 }
 
 /** The levels of a path at which `longAt` tries an array. Each doubles its work. */
@@ -220,7 +231,8 @@ function changed(found: FoundDocument, change: (whole: Members) => unknown): Fou
   return { ...found, whole };
 }
 
-function changedBatches(
+/** The same batches, whose documents are decoded and then changed in place. */
+export function changedBatches(
   batches: OpenBatches<FoundDocument>,
   change: (whole: Members, index: number) => unknown,
 ): Batches<FoundDocument> {

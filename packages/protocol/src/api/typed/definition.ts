@@ -17,6 +17,7 @@ import { indexesOf, rulesOf } from "../collections/collection-setup.ts";
 import type { CollectionOptions } from "../collections/collection.ts";
 import type { Migration } from "../migrations/migration.ts";
 import type { Found, InferredIndex, Inferring } from "./typed-collection.ts";
+import type { CheckedRelations, RelationsOf } from "./typed-relations.ts";
 
 /**
  * Defines an application's collections, queues and migrations. See docs/typescript.md.
@@ -34,7 +35,9 @@ export function defineDatabase<
       {
         readonly [Name in keyof Collections]: CheckedCollection<
           SchemaOutput<Collections[Name]>,
-          KeysOf<Collections[Name]>
+          KeysOf<Collections[Name]>,
+          Collections,
+          RelationsOf<Collections[Name]>
         >;
       }
     >;
@@ -46,7 +49,11 @@ export function defineDatabase<
 type AnyCollections = Readonly<Record<string, CollectionDefinition>>;
 type AnyQueues = Readonly<Record<string, QueueDefinition>>;
 
-interface CheckedCollection<T, Key> extends Omit<CollectionDefinition, "indexes"> {
+interface CheckedCollection<T, Key, Collections, Relations> extends Omit<
+  CollectionDefinition,
+  "indexes" | "relations"
+> {
+  readonly relations?: CheckedRelations<Collections, Found<T>, Relations>;
   readonly indexes?: readonly InferredIndex<Found<T>, Key>[];
 }
 
@@ -90,6 +97,23 @@ export interface CollectionDefinition
    * them, the rules of an earlier definition are removed. See docs/rules.md.
    */
   readonly rules?: DocumentRules;
+  /**
+   * The relations that the option `with` of `find` can read, by name. They are not stored, so a
+   * change needs no migration. See docs/relations.md.
+   */
+  readonly relations?: Readonly<Record<string, RelationDefinition>>;
+}
+
+/** Relates a document to those documents of a collection whose `foreignField` equals its `localField`. */
+export interface RelationDefinition {
+  /** The related collection, if the result is one document or `undefined`. */
+  readonly one?: string;
+  /** The related collection, if the result is an array. */
+  readonly many?: string;
+  /** The path of the key in this collection's documents. Default: `_id`. */
+  readonly localField?: string;
+  /** The path of the key in the related documents. Default: `_id`. */
+  readonly foreignField?: string;
 }
 
 export interface QueueDefinition {
@@ -122,7 +146,7 @@ export function declarationsOf(definition: DatabaseDefinition): CollectionDeclar
 export function declarationOf(definition: DatabaseDefinition, name: string): CollectionDeclaration {
   return within(`collection ${quote(name)}`, () => {
     const given = definition.collections[name]!;
-    const { schema, rules, indexes: _indexes, ...options } = given;
+    const { schema, rules, indexes: _indexes, relations: _relations, ...options } = given;
     const { validationLevel: _level, validationAction: _action, ...layout } = options;
     const hasValidator = options.validator !== undefined;
     // A time series cannot store a schema. Its Standard Schema still types and parses the inserts.
@@ -148,7 +172,14 @@ const COLLECTION: KnownOptions<CollectionDefinition> = new KnownOptions("it", {
   schema: true,
   rules: true,
   indexes: true,
+  relations: true,
   ...CREATE_OPTION_NAMES,
+});
+const RELATION: KnownOptions<RelationDefinition> = new KnownOptions("it", {
+  one: true,
+  many: true,
+  localField: true,
+  foreignField: true,
 });
 const QUEUE: KnownOptions<QueueDefinition> = new KnownOptions("it", { schema: true });
 
@@ -163,6 +194,7 @@ export function checkDefinition(definition: DatabaseDefinition): void {
   checkEach("collection", collections, (given, name) => {
     checkCollectionName(name);
     indexesOf(COLLECTION.read(given));
+    checkRelations(collections, given.relations);
     if (!isStandardSchema(given.schema) && Object.values(given.schema ?? {}).some(isStandardSchema))
       throw badArgument(
         "schema",
@@ -173,6 +205,48 @@ export function checkDefinition(definition: DatabaseDefinition): void {
     if (!isStandardSchema(QUEUE.read(given).schema))
       throw badArgument("schema", "the schema must be a Standard Schema, such as a zod schema");
   });
+}
+
+const RELATION_EXAMPLE = '{one: "customers", localField: "customerId"}';
+
+function checkRelations(
+  collections: AnyCollections,
+  relations: CollectionDefinition["relations"] = {},
+): void {
+  if (!isRecord(relations) || !Object.values(relations).every(isRecord)) {
+    const message = `"relations" must be an object such as {customer: ${RELATION_EXAMPLE}}`;
+    throw badArgument("relations", message);
+  }
+  for (const [name, relation] of Object.entries(relations)) {
+    const problem =
+      targetProblem(RELATION.read(relation), collections) ?? nameProblem(name, relations);
+    if (problem !== undefined)
+      throw badArgument("relations", `the relation ${quote(name)} ${problem}`);
+  }
+}
+
+function targetProblem(
+  { one, many, localField, foreignField }: RelationDefinition,
+  collections: AnyCollections,
+): string | undefined {
+  const fields = [localField, foreignField].filter((field) => field !== undefined);
+  const hasFields = fields.length > 0 && fields.every((field) => typeof field === "string");
+  if ((one === undefined) === (many === undefined) || !hasFields)
+    return `must have "one" or "many", and a "localField" or "foreignField", as in ${RELATION_EXAMPLE}`;
+  if (Object.hasOwn(collections, (one ?? many)!)) return undefined;
+  return `must name a collection of the definition, but got ${describeGiven(one ?? many)}`;
+}
+
+function nameProblem(
+  name: string,
+  relations: Readonly<Record<string, RelationDefinition>>,
+): string | undefined {
+  if (/^$|^_id$|^__proto__$|^\$|\./u.test(name))
+    return "must have the name of a top-level field other than _id";
+  // The joins run one after the other, and each replaces the field of its name.
+  const [key = ""] = relations[name]!.localField?.split(".") ?? [];
+  if (key === name || !Object.hasOwn(relations, key)) return undefined;
+  return `reads the field ${quote(key)}, so no other relation may have that name`;
 }
 
 function checkEach<T>(

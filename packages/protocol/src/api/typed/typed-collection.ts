@@ -9,6 +9,7 @@ import type {
   Collection,
   CollectionOptions,
   DocumentReadOptions,
+  ReturningUpsert,
   Stored,
   Written,
 } from "../collections/collection.ts";
@@ -36,10 +37,11 @@ import type {
   UpdateOneOptions,
   UpdateResult,
 } from "../collections/write-options.ts";
+import type { WithRelated } from "./typed-relations.ts";
 import type { GeoCenter, GeoRegion, Geometry, LegacyPair } from "../collections/geometry.ts";
 
 /** Values that a path does not enter. */
-type Scalar =
+export type Scalar =
   | string
   | number
   | bigint
@@ -66,7 +68,7 @@ type Fields<T, Step extends string> = {
 };
 
 /** Not a tuple: the compiler would instantiate all methods of arrays for each one. */
-interface Pair<At, V> {
+export interface Pair<At, V> {
   readonly at: At;
   readonly value: V;
 }
@@ -115,11 +117,14 @@ type NameOf<T> = keyof { [Name in keyof T as string extends Name ? never : Name]
 /** A dotted path into a document of this type. */
 export type Path<T> = keyof Fields<T, FilterStep> & string;
 
+/** A path of an aggregation expression, which cannot select an element by its position. */
+export type ExpressionPath<T> = keyof Fields<T, ""> & string;
+
 type ElementOf<V> = V extends readonly (infer Element)[] ? Element : never;
 
-/** A long is compared with any number. */
-type Comparable<V> = V extends bigint
-  ? bigint | number
+/** A long or a decimal is compared with any number. */
+type Comparable<V> = V extends bigint | { readonly _bsontype: "Decimal128" }
+  ? V | bigint | number
   : V extends readonly (infer Element)[]
     ? readonly Element[]
     : V;
@@ -128,7 +133,7 @@ type Comparable<V> = V extends bigint
 type Operand<V> = Comparable<Exclude<V | ElementOf<V>, undefined>> | null;
 
 /** No value of a program has this type. It stands in place of `never`, so that the compiler's error says what is wrong. */
-interface Mistake<Message> {
+export interface Mistake<Message> {
   readonly "~mistake": Message;
 }
 
@@ -367,7 +372,7 @@ export type IndexName<Index> = Index extends { readonly name: infer Name extends
           }[keyof Key & string]
     : never;
 
-type Flag = 0 | 1 | boolean;
+export type Flag = 0 | 1 | boolean;
 
 /** A name that is no path must be computed. */
 export type Projection<T, Given> = Given &
@@ -391,8 +396,8 @@ type Sliced<Given> = NamesWith<Given, { readonly $slice: number | readonly numbe
 type Computed<Given> = Exclude<NamesWith<Given, string | object>, Kept<Given> | Sliced<Given>>;
 type Dropped<Given> = NamesWith<Given, 0 | false>;
 
-type Head<At> = At extends `${infer Name}.${string}` ? Name : At;
-type Below<At, Name> = At extends `${Name & string}.${infer Rest}` ? Rest : never;
+export type Head<At> = At extends `${infer Name}.${string}` ? Name : At;
+export type Below<At, Name> = At extends `${Name & string}.${infer Rest}` ? Rest : never;
 
 type Keep<V, At> = V extends Scalar
   ? V
@@ -406,7 +411,7 @@ type Keep<V, At> = V extends Scalar
             : Keep<V[Name], Below<At, Name>>;
       };
 
-type Drop<V, At> = [At] extends [never]
+export type Drop<V, At> = [At] extends [never]
   ? V
   : V extends Scalar
     ? V
@@ -452,7 +457,7 @@ export type Found<T, Id = IdOf<T>> = T extends { readonly _id: unknown } ? T : S
  * A call's options, with `sort` and `hint` typed for the collection, and without the untyped
  * `projection` and `filter`.
  */
-type Typed<Options, D, Index> = Omit<Options, "sort" | "hint" | "projection" | "filter"> &
+export type Typed<Options, D, Index> = Omit<Options, "sort" | "hint" | "projection" | "filter"> &
   ("sort" extends keyof Options ? { readonly sort?: SortOf<D> } : unknown) & {
     readonly hint?: Hint<D, Index>;
   };
@@ -463,9 +468,12 @@ type Hint<D, Index> =
   | { readonly [At in Path<D> | WildcardPath<D>]?: IndexOrder }
   | { readonly $natural: 1 | -1 };
 
-interface Projecting<D, Given> {
+export interface Projecting<D, Given> {
   readonly projection?: Projection<D, Given>;
 }
+
+/** `undefined`, unless the options make a call always return a document. Overloads would obscure the compiler's errors. */
+type UnlessUpserted<Options> = Options extends ReturningUpsert ? never : undefined;
 
 type Matching<Options, D, Index> = Typed<Omit<Options, "atomic" | "bypassValidation">, D, Index> & {
   readonly filter: Filter<D>;
@@ -617,20 +625,24 @@ export interface TypedCollection<
    * Updates the first matching document, and returns it as it was before, or `undefined`. Pass
    * `returnDocument: "after"` to get the updated document instead.
    */
-  findOneAndUpdate<const Given = Whole>(
+  findOneAndUpdate<const Given = Whole, const Options = unknown>(
     filter: Filter<D>,
     update: Change,
-    options?: Typed<UpdateOneOptions & ReturnOptions, D, Index> & Projecting<D, Given>,
-  ): Promise<Projected<D, Given> | undefined>;
+    options?: Typed<UpdateOneOptions & ReturnOptions, D, Index> &
+      Projecting<D, Given> &
+      Inferring<Options, unknown>,
+  ): Promise<Projected<D, Given> | UnlessUpserted<Options>>;
   /**
    * Replaces the first matching document, and returns it as it was before, or `undefined`. Pass
    * `returnDocument: "after"` to get the new document instead.
    */
-  findOneAndReplace<const Given = Whole>(
+  findOneAndReplace<const Given = Whole, const Options = unknown>(
     filter: Filter<D>,
     replacement: Written<T, Id>,
-    options?: Typed<ReplaceOneOptions & ReturnOptions, D, Index> & Projecting<D, Given>,
-  ): Promise<Projected<D, Given> | undefined>;
+    options?: Typed<ReplaceOneOptions & ReturnOptions, D, Index> &
+      Projecting<D, Given> &
+      Inferring<Options, unknown>,
+  ): Promise<Projected<D, Given> | UnlessUpserted<Options>>;
   /** Removes the first matching document and returns it, or `undefined` if none matches. */
   findOneAndDelete<const Given = Whole>(
     filter: Filter<D>,
@@ -650,8 +662,12 @@ export interface TypedCollection<
   createIndex(fields: IndexKey<D>, options?: IndexOptions): Promise<string>;
 }
 
-/** A `Cursor` whose methods take only the paths and indexes that the collection has. */
-interface TypedCursor<Result, D, Index> extends Pick<
+/**
+ * A `Cursor` whose methods take only the paths and indexes that the collection has.
+ *
+ * @typeParam Members The related documents that each result has.
+ */
+export interface TypedCursor<Result, D, Index, Members = unknown> extends Pick<
   Cursor<Result>,
   "toArray" | "first" | "page" | "count" | "explain" | "tail" | "live" | typeof Symbol.asyncIterator
 > {
@@ -668,7 +684,7 @@ interface TypedCursor<Result, D, Index> extends Pick<
   /** Selects the fields to return, and narrows the type of the results to match. */
   project<const Given>(
     projection: Projection<D, Given>,
-  ): TypedCursor<Projected<D, Given>, D, Index>;
+  ): TypedCursor<WithRelated<Projected<D, Given>, Members>, D, Index, Members>;
   /** Sets how the filter and the sort compare strings. */
   collation(collation: CollationOptions): this;
   /** Selects the index to use, by its name or its fields. */

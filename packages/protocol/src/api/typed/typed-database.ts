@@ -5,6 +5,7 @@
  * collections that are used.
  */
 import type { InputOf, StandardSchema } from "../../data/standard-schema.ts";
+import type { FindQuery } from "../../data/query-spelling.ts";
 import type {
   Isolation,
   RetryOptions,
@@ -13,7 +14,7 @@ import type {
 import type { AggregateCursor } from "../collections/aggregate-cursor.ts";
 import type { AtCommit, WritesAtCommit } from "../transactions/at-commit.ts";
 import type { ChangeFeed, DatabaseChange, DocumentChange, WatchOptions } from "../change-feed.ts";
-import type { AggregateOptions, Written } from "../collections/collection.ts";
+import type { AggregateOptions, DocumentReadOptions, Written } from "../collections/collection.ts";
 import type { Database } from "../database.ts";
 import type { DatabaseDefinition, SchemaOutput } from "./definition.ts";
 import type { Lease, LeaseOptions } from "../leases/lease.ts";
@@ -22,15 +23,21 @@ import type { Queue, QueueWriter } from "../queues/queue.ts";
 import type { RuledDatabase } from "../ruled-database.ts";
 import type { Transaction } from "../transactions/transaction.ts";
 import type {
+  Filter,
   Found,
   IdOf,
   IndexName,
   Inferring,
+  Projected,
+  Projecting,
   StrictUpdate,
+  Typed,
   TypedCollection,
+  TypedCursor,
   TypedOperation,
 } from "./typed-collection.ts";
 import type { CheckedPipeline, PipelineResult, StatedPipeline } from "./typed-pipeline.ts";
+import type { CheckedWith, Related, RelationsOf, WithRelated } from "./typed-relations.ts";
 import type { BulkOptions, BulkResult, BypassOptions } from "../collections/write-options.ts";
 
 /**
@@ -42,7 +49,8 @@ import type { BulkOptions, BulkResult, BypassOptions } from "../collections/writ
 export type TypedDatabase<App extends DatabaseDefinition, Handle = Database> = TypedCalls<App> &
   Omit<Handle, keyof TypedCalls<DatabaseDefinition>>;
 
-interface TypedCalls<App extends DatabaseDefinition> {
+/** The members of a `TypedDatabase` whose types depend on the definition. */
+export interface TypedCalls<App extends DatabaseDefinition> {
   /** Returns one of the definition's collections. Its schema parses each inserted document. */
   collection<Name extends keyof App["collections"] & string>(name: Name): CollectionOf<App, Name>;
   /** Begins a transaction that you end yourself, with `commit` or `rollback`. */
@@ -136,7 +144,13 @@ type CollectionOf<
   App extends DatabaseDefinition,
   Name extends keyof App["collections"],
 > = App["collections"][Name] extends infer Given
-  ? DefinedCollection<SchemaOutput<Given>, SchemaInput<Given>, IndexNames<Given>>
+  ? DefinedCollection<
+      SchemaOutput<Given>,
+      SchemaInput<Given>,
+      IndexNames<Given>,
+      App["collections"],
+      RelationsOf<Given>
+    >
   : never;
 
 type SchemaInput<Given> = Given extends { readonly schema: infer Schema extends StandardSchema }
@@ -147,19 +161,64 @@ type IndexNames<Given> = Given extends { readonly indexes: readonly (infer Index
   ? IndexName<Index>
   : string;
 
-type OwnMethod = "insert" | "insertOne" | "insertMany" | "bulkWrite" | "aggregate";
+type OwnMethod =
+  | "insert"
+  | "insertOne"
+  | "insertMany"
+  | "bulkWrite"
+  | "aggregate"
+  | "find"
+  | "findOne";
+
+interface Relating<Collections, Relations, With> {
+  /** The relations whose documents to add, as in `{ customer: true }`. See docs/relations.md. */
+  readonly with?: Inferring<With, CheckedWith<Collections, Relations, With>>;
+}
 
 /**
  * A collection from a definition. Inserts take the schema's input type. All other calls use its
  * output type, which is what is stored.
  *
  * @typeParam Index The names that `hint` accepts.
+ * @typeParam Collections The collections of the definition, which pipelines and relations can read.
+ * @typeParam Relations The relations of this collection.
  */
 export interface DefinedCollection<
   T extends object,
   Input = T,
   Index extends string = string,
+  Collections = DatabaseDefinition["collections"],
+  Relations = unknown,
 > extends Omit<TypedCollection<T, IdOf<T>, Index, Found<T>, StrictUpdate<Found<T>>>, OwnMethod> {
+  /**
+   * Returns a cursor over the matching documents. The query runs when you first use the cursor.
+   * Unlike the other methods, `find` takes its filter as `{ filter }`.
+   *
+   * @example
+   * ```ts
+   * const paid = await orders.find({ filter: { state: "paid" }, with: { customer: true } }).toArray();
+   * ```
+   */
+  find<const Given = unknown, const With = unknown>(
+    query?: Typed<FindQuery, Found<T>, Index> &
+      Projecting<Found<T>, Given> &
+      Relating<Collections, Relations, With> & { readonly filter?: Filter<Found<T>> },
+    options?: DocumentReadOptions,
+  ): Related<Collections, Relations, With> extends infer Members
+    ? TypedCursor<WithRelated<Projected<Found<T>, Given>, Members>, Found<T>, Index, Members>
+    : never;
+  /**
+   * Returns the first matching document, or `undefined`. An explicit `undefined` filter is refused.
+   */
+  findOne<const Given = unknown, const With = unknown>(
+    filter?: Filter<Found<T>>,
+    options?: Typed<Omit<FindQuery, "limit">, Found<T>, Index> &
+      Projecting<Found<T>, Given> &
+      Relating<Collections, Relations, With> &
+      DocumentReadOptions,
+  ): Promise<
+    WithRelated<Projected<Found<T>, Given>, Related<Collections, Relations, With>> | undefined
+  >;
   /**
    * Parses a new document with the schema, which applies defaults and transforms, and stores it.
    *
@@ -195,18 +254,23 @@ export interface DefinedCollection<
     options?: BulkOptions,
   ): Promise<BulkResult<IdOf<T>>>;
   /**
-   * Returns a cursor over the results of an aggregation pipeline. The result type is inferred
-   * through `$match`, `$sort`, `$skip`, `$limit`, `$sample`, `$project` and `$count`.
+   * Returns a cursor over the results of an aggregation pipeline. The compiler checks its fields
+   * and collections, and infers the result type. docs/typescript.md lists the stages that it follows.
    *
-   * @typeParam R The type of the results after other stages, which is not checked.
+   * @typeParam R The type of the results after other stages. If you pass it, only the names of the
+   *   stages and a leading `$match` are checked.
    */
   aggregate<R = never, const Stages = unknown>(
     pipeline: Inferring<
       Stages,
-      unknown extends Stages ? StatedPipeline<Found<T>> : CheckedPipeline<Found<T>, Stages>
+      unknown extends Stages
+        ? StatedPipeline<Found<T>>
+        : CheckedPipeline<Collections, Found<T>, Stages>
     >,
     options?: AggregateOptions,
-  ): AggregateCursor<NoInfer<[R] extends [never] ? PipelineResult<Found<T>, Stages> : R>>;
+  ): AggregateCursor<
+    [R] extends [never] ? PipelineResult<Collections, Found<T>, Stages> : NoInfer<R>
+  >;
 }
 
 /** A change in the feed of a `TypedDatabase`. Test its `collection` to learn the type of its documents. */

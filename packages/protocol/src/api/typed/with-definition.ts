@@ -1,5 +1,5 @@
 /**
- * What `db.with(definition)` does at run time: it lays the parsing of new documents and jobs over a handle.
+ * What `db.with(definition)` does at run time: it lays the parsing of new documents and jobs, and the relations, over a handle.
  *
  * 1. Nothing is sent. The handle learns the collections, and checks each before its first write (defined-setup.ts).
  * 2. A value is parsed once. An overlay calls the plain object under it, whose methods never see the overlay. Updates and
@@ -21,6 +21,7 @@ import {
   checkDefinition,
 } from "./definition.ts";
 import { listOf } from "../collections/document-input.ts";
+import { RelatedReads, type RelationSource } from "../collections/related-reads.ts";
 import type { Lease } from "../leases/lease.ts";
 import type { Job, JobHandler } from "../queues/queue-job.ts";
 import type { Queue, QueueWriter } from "../queues/queue.ts";
@@ -41,12 +42,16 @@ export function withDefinition(
     const setUp = (executor: Executor): Promise<void> => setUpDefined(executor, definition, name);
     declarations.setupOf(name).define({ source: definition, schema, setUp });
   }
-  return withOverlays(database, new Overlays(definition));
+  return withOverlays(database, new Overlays(definition, (name) => declarations.longsOf(name)));
 }
 
 function withOverlays(database: Database, overlays: Overlays): Database {
   return overlay<Database & Overlaid>(database, {
     as: (claims) => withOverlays(database.as(claims) as Database, overlays),
+    at(moment) {
+      const past = database.at(moment);
+      return overlay(past, { collection: overlays.collectionsOf(past) });
+    },
     collection: overlays.collectionsOf(database),
     begin: async (options) => overlays.transaction(await database.begin(options)),
     transaction: (body, options) => database.transaction(overlays.body(body), options),
@@ -76,17 +81,38 @@ class Overlays {
   readonly #collections: DatabaseDefinition["collections"];
   readonly #documentParsers: ReadonlyMap<string, SchemaParser>;
   readonly #jobParsers: ReadonlyMap<string, SchemaParser>;
+  readonly #relations: RelationSource;
 
-  constructor({ collections, queues = {} }: DatabaseDefinition) {
+  constructor(
+    { collections, queues = {} }: DatabaseDefinition,
+    longsOf: RelationSource["longsOf"],
+  ) {
     this.#collections = collections;
+    this.#relations = { collections, longsOf };
     this.#documentParsers = parsersOf("collection", collections);
     this.#jobParsers = parsersOf("queue", queues);
   }
 
   collectionsOf(source: HasCollections): HasCollections["collection"] {
     const open = (name: string, options?: never): Collection<object> =>
-      this.#parsing(name, source.collection(name, options));
+      this.#relating(name, this.#parsing(name, source.collection(name, options)));
     return open as HasCollections["collection"];
+  }
+
+  #relating(name: string, plain: Collection<object>): Collection<object> {
+    if (this.#collections[name]?.relations === undefined) return plain;
+    const resolved = <Query>(query: Query): Query => {
+      const given = (query as { readonly with?: unknown } | undefined)?.with;
+      if (given === undefined) return query;
+      return { ...query, with: new RelatedReads(this.#relations, name, given) };
+    };
+    return overlay(plain, {
+      find: (query, options) => plain.find(resolved(query), options),
+      findOne: async (...given) =>
+        await (given.length < 2
+          ? plain.findOne(...given)
+          : plain.findOne(given[0], resolved(given[1]))),
+    });
   }
 
   #parsing(name: string, plain: Collection<object>): Collection<object> {
