@@ -252,7 +252,19 @@ Object.assign(MongoMemoryServer, {
 });
 // oxlint-disable-next-line import/no-default-export
 export { MongoMemoryReplSet, MongoMemoryServer, MongoMemoryServer as default };
-export type { MongoMemoryReplSetOpts, MongoMemoryServerOpts } from "@kvs/memory-server-app";
+export type {
+  AutomaticAuth,
+  Cleanup,
+  CreateUser,
+  DisposeOptions,
+  InstanceOpts,
+  MongoMemoryReplSetOpts,
+  MongoMemoryServerOpts,
+  ReplSetOpts,
+  InstanceInfo,
+  ReplSetState,
+  ServerState,
+} from "@kvs/memory-server-app";
 
 export { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
 export { type KvsErrorCode };
@@ -280,7 +292,32 @@ export {
   type KeySource,
   type OpenOptions,
 } from "@kvs/query";
+export type { RecoveryProgress, Timestamp as CommitTimestamp } from "@kvs/txn";
+export type { FullSegment } from "@kvs/wal";
 export {
+  type Access,
+  type CatchUpProgress,
+  type ConnectionList,
+  type Founder,
+  type FoundingRecord,
+  type Invitation,
+  type JoinToken,
+  type LockWaitDescription,
+  type LossUnit,
+  type MemberRole,
+  type NodeRecord,
+  type NodeRole,
+  type NodeTiming,
+  type OperationList,
+  type Principal,
+  type PromotionResult,
+  type ReadReplicaStatus,
+  type SlowQueryList,
+  type StandbyStatus,
+  type Survival,
+  type TopList,
+  type Usage,
+  type UsageKind,
   type AcrossOptions,
   type AcrossResolution,
   type ApiKeyChange,
@@ -314,7 +351,6 @@ export {
   type MigrateResult,
   type MigrationProgress,
   type MigrationStatus,
-  type WalkOptions,
   type TransactionsOf,
 } from "@kvs/protocol";
 export type * from "./database-api.ts";

@@ -1,4 +1,4 @@
-import { Declarations } from "./declarations.ts";
+import { type DeclarationId, Declarations } from "./declarations.ts";
 import { listDocumentedImports, readDocumentedNames } from "./documented-names.ts";
 import { type Finding } from "./finding.ts";
 import { findImports, lineAt } from "./imports.ts";
@@ -26,6 +26,8 @@ const LAYER_ENTRY = /^kvsdb\/(?:env|wal|pager|btree|txn|raft)$/;
  *    a type of error codes, or is mentioned by the signature of such a name.
  * 2. Every other name is in an entry point that ends in `/internal`, and another project uses it.
  * 3. What the documentation shows is not internal, and what its examples import exists.
+ * 4. `kvsdb` and `kvsdb/web` export the types of the values that they hand out. Otherwise a
+ *    program that emits declarations could not export such a value.
  */
 export function checkExports(tree: SourceTree): Finding[] {
   const declarations = new Declarations(tree);
@@ -62,6 +64,7 @@ export function checkExports(tree: SourceTree): Finding[] {
         report(each, "is internal, but a user document shows it: make it public, or reword that"),
       ),
     ...checkDocumentedImports(tree, declarations),
+    ...checkResultTypes(declarations),
   ];
 }
 
@@ -83,9 +86,7 @@ function listExports(tree: SourceTree, declarations: Declarations): Export[] {
     .map(({ id }) => id);
   const forApplications = [...declarations.entries]
     .filter(([specifier]) => specifier.startsWith("kvsdb") && !LAYER_ENTRY.test(specifier))
-    .flatMap(([, file]) =>
-      declarations.exportedNames(file).flatMap((name) => declarations.findExport(file, name) ?? []),
-    );
+    .flatMap(([, file]) => exportedIds(declarations, file));
   const reachable = declarations.withMentioned([...taught, ...forApplications]);
   return all.map(({ id, ...each }) => ({
     ...each,
@@ -111,6 +112,28 @@ function readInternalUses(tree: SourceTree): (each: Export) => boolean {
       ({ project, file }) => project.folder !== owner.folder && word.test(tree.read(file)),
     );
   };
+}
+
+function checkResultTypes(declarations: Declarations): Finding[] {
+  return [...declarations.entries]
+    .filter(([specifier]) => specifier === "kvsdb" || specifier === "kvsdb/web")
+    .flatMap(([specifier, file]) => {
+      const exported = exportedIds(declarations, file);
+      // The types of collections are roots too, because conditional types select them.
+      const roots = exported.filter((id) => declarations.isValue(id) || id.endsWith("Collection"));
+      return [...declarations.outputTypes(roots)]
+        .filter((id) => !exported.includes(id))
+        .map((id) => {
+          const message = `"${specifier}" hands out values of the type ${id}, which a program cannot name: export it`;
+          return { file, line: 1, message };
+        });
+    });
+}
+
+function exportedIds(declarations: Declarations, file: string): DeclarationId[] {
+  return declarations
+    .exportedNames(file)
+    .flatMap((name) => declarations.findExport(file, name) ?? []);
 }
 
 function checkDocumentedImports(tree: SourceTree, declarations: Declarations): Finding[] {

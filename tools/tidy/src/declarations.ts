@@ -4,6 +4,7 @@ import { isolatedDeclarationSync } from "rolldown/experimental";
 import { type ESTree, Visitor, parseSync } from "rolldown/utils";
 import { listProjects } from "./project.ts";
 import { type SourceTree } from "./source-tree.ts";
+import { type ValueMention, valueMentionsIn } from "./value-mentions.ts";
 
 /** Identifies a top-level declaration, as in `packages/wal/src/wal.ts#Wal`. */
 export type DeclarationId = string;
@@ -23,6 +24,13 @@ interface Module {
   readonly imports: Map<string, Reference>;
   /** For each declaration, the names in its signature, such as `Wal` and `Protocol.Database`. */
   readonly signatures: Map<string, string[]>;
+  /** For each declaration, the types of its values. A conditional type has none that are known. */
+  readonly values: Map<string, ValueMention[]>;
+  /**
+   * The interfaces and aliases. A user's compiler never writes the name of a conditional type, which
+   * it evaluates, or of an alias that the module does not export, which it inlines.
+   */
+  readonly types: Map<string, "named" | "unnamed">;
 }
 
 /**
@@ -73,6 +81,44 @@ export class Declarations {
     return found;
   }
 
+  /** The types of all values that a program can get from the given declarations, directly or not. */
+  outputTypes(roots: readonly DeclarationId[]): Set<DeclarationId> {
+    // A program does not implement an input that it got as an output, such as a database.
+    const results = this.#outputsOf(roots, () => false);
+    return this.#outputsOf(roots, (input) => !results.has(input));
+  }
+
+  #outputsOf(
+    roots: readonly DeclarationId[],
+    isImplemented: (input: DeclarationId) => boolean,
+  ): Set<DeclarationId> {
+    const types = new Set<DeclarationId>();
+    // A type is visited once as an output and once as an input, whose callbacks get outputs.
+    const visited = new Set(roots.map((id) => `${id}#output`));
+    for (const visit of visited) {
+      const [file = "", name = "", side] = visit.split("#");
+      for (const mention of this.#moduleOf(file).values.get(name) ?? []) {
+        const id = this.#follow(file, mention);
+        if (id === undefined) continue;
+        const isOutput = mention.isOutput === (side === "output");
+        if (isOutput || isImplemented(id)) visited.add(`${id}#${isOutput ? "output" : "input"}`);
+        if (isOutput && !mention.isInherited) types.add(id);
+      }
+    }
+    return new Set([...types].filter((id) => this.#isNamed(id)));
+  }
+
+  /** Whether a declaration is a function, a class or a constant. */
+  isValue(id: DeclarationId): boolean {
+    const [file = "", name = ""] = id.split("#");
+    return !this.#moduleOf(file).types.has(name);
+  }
+
+  #isNamed(id: DeclarationId): boolean {
+    const [file = "", name = ""] = id.split("#");
+    return this.#moduleOf(file).types.get(name) === "named" || this.isValue(id);
+  }
+
   #follow(file: string, { name, specifier }: Reference): DeclarationId | undefined {
     if (specifier !== undefined) {
       const target = this.#resolve(specifier, file);
@@ -117,6 +163,8 @@ function parseModule(file: string, source: string): Module {
     exportedModules: [],
     imports: new Map(),
     signatures: new Map(),
+    values: new Map(),
+    types: new Map(),
   };
   const { program } = parseSync("module.d.ts", code);
   for (const statement of program.body) {
@@ -128,9 +176,26 @@ function parseModule(file: string, source: string): Module {
       const mentions = mentionedNames({ ...program, body: [statement] }, code);
       // Overloads, and a type and a value with one name, are several statements.
       module.signatures.set(name, [...(module.signatures.get(name) ?? []), ...mentions]);
+      addValues(module, name, statement, code);
     }
   }
   return module;
+}
+
+function addValues(
+  { values, types }: Module,
+  name: string,
+  statement: ESTree.Directive | ESTree.Statement,
+  code: string,
+): void {
+  const isExported = statement.type === "ExportNamedDeclaration";
+  const declaration = isExported ? statement.declaration! : statement;
+  const isAlias = declaration.type === "TSTypeAliasDeclaration";
+  const isConditional = isAlias && declaration.typeAnnotation.type === "TSConditionalType";
+  if (isAlias) types.set(name, isExported && !isConditional ? "named" : "unnamed");
+  if (declaration.type === "TSInterfaceDeclaration") types.set(name, "named");
+  if (!isConditional)
+    values.set(name, [...(values.get(name) ?? []), ...valueMentionsIn(declaration, code)]);
 }
 
 function addImports({ imports }: Module, { specifiers, source }: ESTree.ImportDeclaration): void {

@@ -65,6 +65,32 @@ test.for([
   expect(namesIn(check({ public: "openLog, flush" }, { [file]: text }))).toEqual(undocumented);
 });
 
+test("kvsdb must export the types of its results, of their members and of the arguments of callbacks", () => {
+  const source = `
+    interface Base { readonly part: Part }
+    export interface Part {}
+    export interface Result extends Base { read(input: Input): Promise<Row[]> }
+    export interface Row {}
+    export interface Input { readonly onProgress: (progress: Progress) => Reply }
+    export interface Progress {}
+    export interface Reply {}
+    export interface Fallback {}
+    export function open<T = Fallback>(): Result | T { return undefined as never; }`;
+  const findings = check(
+    { public: "openLog" },
+    {
+      "apps/kvsdb/package.json": manifestOf("kvsdb-app", { exports: { ".": "./src/index.ts" } }),
+      "apps/kvsdb/src/index.ts": statement("export", "open, Result", "./open.ts"),
+      "apps/kvsdb/src/open.ts": source,
+    },
+  );
+
+  const names = findings.map(
+    (finding) => /#(\w+), which a program cannot name/u.exec(finding)?.[1],
+  );
+  expect(new Set(names)).toEqual(new Set(["Fallback", "Part", "Progress", "Row"]));
+});
+
 test("the README of another package documents a name, unless the name is a single word", () => {
   const files = {
     "packages/txn/README.md": "It calls `flush` and `openLog`.",
