@@ -298,6 +298,10 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     ...DOCUMENT_ROWS,
     "import-indexed": "rate of an import with three indexes, divided by that without",
     "find-10x": "growth of the time of an indexed query with ten times the documents",
+    "page-with-relation":
+      "time of a page of 50 orders with their customers, divided by that of the page alone",
+    "embedded-page-with-relation":
+      "in an embedded database: time of a page of 50 orders with their customers, divided by that of the page alone",
   }),
   ...prefixed("documents.embedded-", DOCUMENT_ROWS, "in an embedded database: "),
   ...prefixed("mongodb.", {

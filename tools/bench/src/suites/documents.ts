@@ -5,6 +5,7 @@ import {
   openMongodb,
   openSqliteDocuments,
 } from "../documents/document-stores.ts";
+import { relatedPages } from "../documents/related-pages.ts";
 import * as workloads from "../documents/workloads.ts";
 import { type Workload } from "../documents/workloads.ts";
 import { type Measure, type Suite } from "../suite.ts";
@@ -54,6 +55,13 @@ export const documentsSuite: Suite = {
       unit: "×",
       better: "less",
       ...contender(openKvsServer, workloads.tenTimes),
+    },
+    { id: "documents.page-with-relation", unit: "×", better: "less", ...relatedPages("server") },
+    {
+      id: "documents.embedded-page-with-relation",
+      unit: "×",
+      better: "less",
+      ...relatedPages("embedded"),
     },
     ...ROWS.map(([name, unit, workload, warmUps = 1]): Measure => ({
       id: `documents.embedded-${name}`,
