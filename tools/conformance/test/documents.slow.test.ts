@@ -111,6 +111,7 @@ test.each([
   ["migrations", 5],
   ["paging", 3],
   ["queues", 3],
+  ["relations", 2],
   ["rules", 3],
   ["schemas", 3],
   ["search", 3],
