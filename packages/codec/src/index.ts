@@ -18,6 +18,7 @@ export {
   type ValueClass,
 } from "./document-value.ts";
 export { type Key, type KeyPart } from "./key.ts";
+export { encodeKeyPrefix } from "./key-functions.ts";
 export { type KeyRange, keyPrefixRange } from "./key-prefix.ts";
 export { encodeKey } from "./ordered-key.ts";
 export { decodeKey } from "./ordered-key-decode.ts";

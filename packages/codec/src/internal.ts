@@ -101,4 +101,4 @@ export {
 export { readVarint, varintLength, writeVarint } from "./varint.ts";
 export { type WasmFunction, instantiateWasm, wasmAccess } from "./wasm.ts";
 export { successorOf } from "./key-prefix.ts";
-export { decodeUserKey, encodeKeyPrefix, encodeUserKey } from "./key-functions.ts";
+export { decodeUserKey, encodeUserKey } from "./key-functions.ts";

@@ -69,13 +69,13 @@ test.for([{ type: "remove" }, { type: "toString" }, {}, null, 5])(
 );
 
 test("a refusal rejects only its own call, and stops no node, also after a restart", async () => {
-  const nodes = await world.found(() => ({ machine: new Stock() as never }));
+  const nodes = await world.found(() => ({ machine: new Stock() }));
   const commands = [1, 3, 1].map((by, at) => ({ type: at === 1 ? "take" : "add", by }));
 
   const calls = commands.map((command) => nodes[1].submit(command).catch((error) => error));
   const outcomes = await world.settle(Promise.all(calls));
   world.crash(nodes[2]);
-  const restarted = await world.open(nodes[2].id, { machine: new Stock() as never });
+  const restarted = await world.open(nodes[2].id, { machine: new Stock() });
 
   const refused = { code: "RAFT_REFUSED", outcome: "none", details: { count: 1 } };
   expect(outcomes).toMatchObject([1, refused, 2]);

@@ -259,7 +259,7 @@ export const QUEUE_CASES: readonly ConformanceCase[] = [
       await worker.close();
 
       assert.deepEqual(listed[0], { name: "leap", ...leap, runAt: listed[0]!.runAt });
-      assert.match(listed[0]!.runAt!.toISOString(), /-02-29T00:00:00/);
+      assert.match(listed[0].runAt!.toISOString(), /-02-29T00:00:00/);
       assert.deepEqual(
         [await queue.unschedule("tick"), await queue.unschedule("tick")],
         [true, false],

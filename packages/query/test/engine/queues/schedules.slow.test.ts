@@ -70,9 +70,9 @@ test("setting an unchanged schedule writes nothing, and a new expression takes e
     await queue.schedule("tick", MINUTELY);
 
     expect(second).toBe(first);
-    const [{ runAt, ...rest }] = (await queue.schedules()) as [{ runAt: Date }];
+    const { runAt, ...rest } = (await queue.schedules())[0]!;
     expect(rest).toEqual({ name: "tick", timeZone: "UTC", ...MINUTELY });
-    expect(runAt.getTime() - nowMs()).toBeLessThan(MINUTE_MS);
+    expect(runAt!.getTime() - nowMs()).toBeLessThan(MINUTE_MS);
   }));
 
 test("a schedule follows its time zone", () =>
