@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec/internal";
+import { ByteReader, concatBytes, varintLength, writeVarint } from "@kvs/codec/internal";
 import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
 import {
   type Entry,
@@ -11,7 +11,15 @@ import { AnswerOwners, answerKeyOf } from "./answer-owners.ts";
 import { BackgroundTask } from "./background-task.ts";
 import { type RowView } from "./row-access.ts";
 import { type RowStore } from "./row-store.ts";
-import { SPACE_ANSWERS, SPACE_BYTES, answerParts, rowRange, spaceOfRow, withPart } from "./rows.ts";
+import {
+  SPACE_ANSWERS,
+  SPACE_BYTES,
+  answerParts,
+  rowRange,
+  spaceOfRow,
+  withPart,
+  writeSpace,
+} from "./rows.ts";
 import { SessionRows } from "./session-rows.ts";
 
 /** As long as a session lasts without a write. */
@@ -185,23 +193,29 @@ export interface Receipt extends Pick<NumberedWrite, "session" | "sequence" | "f
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
+/** Every increment stores a row, and two `ByteWriter`s for it took 2 % of a server's time. */
 function answerRow(write: NumberedWrite, part: number, bytes: Uint8Array): Mutation {
-  const writer = new ByteWriter({ initialBytes: bytes.length + 8 });
-  writer.varint(write.floor);
-  writer.bytes(bytes);
-  return { type: "put", key: answerKey(write, part), value: writer.view() };
+  const value = new Uint8Array(varintLength(write.floor) + bytes.length);
+  writeVarint(value, 0, write.floor);
+  value.set(bytes, value.length - bytes.length);
+  return { type: "put", key: answerKey(write, part), value };
 }
 
 function answerKey(
   { session, sequence }: Pick<NumberedWrite, "session" | "sequence">,
   part: number,
 ): Uint8Array {
-  const writer = new ByteWriter({ initialBytes: SPACE_BYTES + 17 });
-  writer.u32be(SPACE_ANSWERS);
-  writer.u64be(session);
-  writer.u64be(sequence);
-  writer.u8(part);
-  return writer.view();
+  const key = new Uint8Array(SPACE_BYTES + 17);
+  writeSpace(key, SPACE_ANSWERS);
+  writeU64be(key, SPACE_BYTES, session);
+  writeU64be(key, SPACE_BYTES + 8, sequence);
+  key[SPACE_BYTES + 16] = part;
+  return key;
+}
+
+function writeU64be(target: Uint8Array, offset: number, value: number): void {
+  for (let at = offset + 7, rest = value; rest > 0; at--, rest = Math.floor(rest / 256))
+    target[at] = rest % 256;
 }
 
 function readRow({ key, value }: Entry): {
