@@ -219,7 +219,7 @@ export class CommitFeed<C> implements ChangeFeed<C> {
     return this.close();
   }
 
-  /** Puts together the commits that come in several answers. */
+  /** Yields the commit with which the feed starts, if it has one, and then those of the log. */
   async *#commits(ended: CancelSignal): AsyncGenerator<Commit<C>, void, undefined> {
     if (this.#needsSnapshot) yield await this.#snapshot();
     if (this.#token === undefined) {
@@ -227,8 +227,16 @@ export class CommitFeed<C> implements ChangeFeed<C> {
       if (start.changes.length > 0) yield start;
       this.#token ??= start.token;
     }
+    yield* this.#commitsAfter(this.#token, ended);
+  }
+
+  /** Puts together the commits that come in several answers. */
+  async *#commitsAfter(
+    first: string,
+    ended: CancelSignal,
+  ): AsyncGenerator<Commit<C>, void, undefined> {
     const open: (Commit<C> & { readonly changes: C[] })[] = [];
-    for (let from = this.#token; !this.#isOver(ended);) {
+    for (let from = first; !this.#isOver(ended);) {
       const answer = await this.#askUnlessOver(from, ended);
       if (answer === undefined) continue;
       for (const raw of answer.changes) {

@@ -152,12 +152,15 @@ function executorOf(
       const isOfDocuments = "collection" in request || request.type === "dropDatabase";
       const wouldBypass = method === undefined && isOfDocuments && replaced.has("find");
       const showsHidden = isWatch(request) && (replaced.has("find") || replaced.has("scan"));
-      const bypassesKeys = KEY_CALLS_OF[request.type]?.some((type) => replaced.has(type)) === true;
-      if (own === undefined || wouldBypass || showsHidden || bypassesKeys)
+      if (own === undefined || wouldBypass || showsHidden || bypassesKeys(request, replaced))
         throw unsupported(request.type);
       return own.execute(request, context);
     },
   };
+}
+
+function bypassesKeys({ type }: DataRequest, replaced: ReadonlySet<RequestType>): boolean {
+  return KEY_CALLS_OF[type]?.some((each) => replaced.has(each)) === true;
 }
 
 /** The methods of a program know only the present, and no rules. */
