@@ -231,6 +231,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "uncached-txn-p99-ms": "99th percentile of transactions on those keys",
     get: "reads of random keys out of 100,000",
     put: "durable writes of random keys out of 100,000",
+    increment: "durable increments of one key",
     "roles-get": "reads by a user with a role",
     "roles-put": "writes by a user with a role",
     "audited-put": "writes by a user with a role, each recorded in the audit log",
