@@ -80,7 +80,7 @@ export const mutants = [
     breaks:
       "a write that has waited for a lock returns its document after its token was logged out",
     file: "packages/http/src/gateway.ts",
-    find: 'if (requests.includes("modify") || requests.includes("getForUpdate"))',
+    find: "if (requests.some((type) => SHOWING_REQUESTS.has(type)))",
     replace: "if (false)",
     tests: { [TABLE]: "data show as granted" },
   },

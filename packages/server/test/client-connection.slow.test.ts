@@ -213,7 +213,7 @@ test("an unknown code and unknown fields leave the connection as it is", async (
     expect((await known.ask(128))[2]).toBe("PROTOCOL_UNKNOWN_CODE");
     expect((await known.ask(2 ** 31))[2]).toBe("PROTOCOL_UNKNOWN_CODE");
     expect(await known.fields(RequestCode.PING, "later", { field: [1, 2, 3] })).toEqual([]);
-    expect(await known.fields(RequestCode.GET, encodeKey("a"), 5, [6])).toEqual([null, 0]);
+    expect(await known.fields(RequestCode.GET, encodeKey("a"), 5, [6])).toEqual([null, 0, null]);
   });
 });
 

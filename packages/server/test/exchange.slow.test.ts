@@ -189,7 +189,7 @@ test("beyond what the server holds in all, requests are refused: OVERLOADED, not
     ]);
     expect([refused[2], refused[4], refused[5]]).toEqual(["OVERLOADED", true, 0]);
     expect(world.storage.commitCount).toBe(3);
-    expect(await other.fields(RequestCode.GET, keyOf("k3"))).toEqual([null, 0]);
+    expect(await other.fields(RequestCode.GET, keyOf("k3"))).toEqual([null, 0, null]);
   });
 });
 
@@ -488,7 +488,7 @@ test("a long batch is read over several turns, and a bad last operation refuses 
 
     expect((await client.answerTo(2))[2]).toBe("PROTOCOL_BAD_REQUEST");
     expect(client.frameCount - before).toBe(2); // the first answer left in an earlier turn
-    expect(await client.fields(RequestCode.GET, keyOf("k0"))).toEqual([null, 0]);
+    expect(await client.fields(RequestCode.GET, keyOf("k0"))).toEqual([null, 0, null]);
   });
 });
 

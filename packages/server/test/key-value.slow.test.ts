@@ -12,12 +12,12 @@ test.each([false, true])(
     await withServer({ memory: { readsLater } }, async ({ peer }) => {
       const client = await peer();
 
-      expect(await client.fields(RequestCode.GET, keyOf("a"))).toEqual([null, 0]);
+      expect(await client.fields(RequestCode.GET, keyOf("a"))).toEqual([null, 0, null]);
       const [version] = await client.fields(RequestCode.PUT, keyOf("a"), value);
-      expect(await client.fields(RequestCode.GET, keyOf("a"))).toEqual([value, version]);
+      expect(await client.fields(RequestCode.GET, keyOf("a"))).toEqual([value, version, 0]);
       expect(await client.fields(RequestCode.DELETE, keyOf("a"))).toEqual([true]);
       expect(await client.fields(RequestCode.DELETE, keyOf("a"))).toEqual([false]);
-      expect(await client.fields(RequestCode.GET, keyOf("a"))).toEqual([null, 0]);
+      expect(await client.fields(RequestCode.GET, keyOf("a"))).toEqual([null, 0, null]);
     });
   },
 );

@@ -17,7 +17,7 @@ test("over real sockets: a frame is answered, garbage ends its connection, closi
   const url = `ws://127.0.0.1:${server.port}/v1`;
   const [good, evil] = await Promise.all([Peer.at(environment, url), Peer.at(environment, url)]);
 
-  expect(await good.fields(RequestCode.GET, keyOf("a"))).toEqual([null, 0]);
+  expect(await good.fields(RequestCode.GET, keyOf("a"))).toEqual([null, 0, null]);
   evil.connection.send(new Uint8Array([0xc1]));
   expect(await evil.ending()).toBe("PROTOCOL_MALFORMED");
   expect(await good.fields(RequestCode.PING)).toEqual([]);

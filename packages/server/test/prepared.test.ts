@@ -44,7 +44,7 @@ test("a prepare ends the transaction here, and any connection decides it", () =>
     const [version] = await two.fields(DECIDE_PREPARED, "id", true);
     expect(await one.fields(DECIDE_PREPARED, "id", true)).toEqual([version]);
     expect(await codeOf(one, DECIDE_PREPARED, "id", false)).toBe("TXN_PREPARED_DECIDED");
-    expect(await one.fields(GET, keyOf("a"))).toEqual([encodeDocument(1), version]);
+    expect(await one.fields(GET, keyOf("a"))).toEqual([encodeDocument(1), version, 0]);
     expect(await two.fields(IN_DOUBT)).toEqual([[]]);
   }));
 

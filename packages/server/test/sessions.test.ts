@@ -57,7 +57,7 @@ test("a write that is asked for again gets the answer of the one execution", asy
   expect(second).toBeGreaterThan(first as number);
   expect((await once(client, [1, session, 1, 1], PUT, 30)).slice(1)).toEqual([0, first]);
   expect((await once(client, [1, session, 2, 1], PUT, 40)).slice(1)).toEqual([0, second]);
-  expect(await client.fields(GET, KEY)).toEqual([encodeDocument(20), second]);
+  expect(await client.fields(GET, KEY)).toEqual([encodeDocument(20), second, 0]);
 
   expect((await once(client, [0, session, 3, 3], DELETE)).slice(1)).toEqual([0, true]);
   expect((await once(client, [1, session, 3, 3], DELETE)).slice(1)).toEqual([0, true]);
@@ -90,7 +90,7 @@ test("numbers that are none, and numbers of what is no write, are refused, and n
   for (const [numbers, code] of refused) {
     expect((await once(client, numbers, code, 1))[2]).toBe("PROTOCOL_BAD_REQUEST");
   }
-  expect(await client.fields(GET, KEY)).toEqual([null, 0]);
+  expect(await client.fields(GET, KEY)).toEqual([null, 0, null]);
   expect((await once(client, [0, session, 1, 1], PUT, 1))[1]).toBe(0);
 });
 
@@ -100,7 +100,7 @@ test("a request that may see older data only reads", async () => {
 
   const refused = await client.ask(RELAXED, null, 0, PUT, KEY, value);
   expect(refused[2]).toBe("PROTOCOL_BAD_REQUEST");
-  expect(await client.fields(RELAXED, null, 0, GET, KEY)).toEqual([null, 0]);
+  expect(await client.fields(RELAXED, null, 0, GET, KEY)).toEqual([null, 0, null]);
 });
 
 test("a long write that is repeated holds back the writes behind it", async () => {

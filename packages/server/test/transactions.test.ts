@@ -53,7 +53,7 @@ test("what a transaction writes shows to itself at once, and to others when it i
     const [version] = await client.fields(COMMIT, number);
 
     expect(version).toBeGreaterThan(0);
-    expect(await client.fields(GET, keyOf("a"))).toEqual([encodeDocument(1), version]);
+    expect(await client.fields(GET, keyOf("a"))).toEqual([encodeDocument(1), version, 0]);
     expect(await client.fields(FETCH, "c", "one")).toEqual([document]);
   }));
 
@@ -94,7 +94,7 @@ test("requests of a transaction are executed in order, those of another do not w
     await client.fields(COMMIT, first);
 
     expect((await waiting).slice(1)).toEqual([0, 0]);
-    expect((await behind).slice(1)).toEqual([0, encodeDocument("second"), 0]);
+    expect((await behind).slice(1)).toEqual([0, encodeDocument("second"), 0, 0]);
     const pipelined = [client.ask(COMMIT, second), client.ask(ROLLBACK, second)];
     expect((await Promise.all(pipelined)).map(codeOf)).toEqual([0, 0]);
     expect(await read(client, "a")).toBe("second");

@@ -85,6 +85,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
 
 /** Those of what applications build on. They also run in a shared folder and as a tenant. */
 export const APPLICATION_CASES: readonly ConformanceCase[] = [
+  ...KEY_UPDATE_CASES,
   ...AT_COMMIT_CASES,
   ...DEFINITION_CASES,
   ...DECLARATION_CASES,

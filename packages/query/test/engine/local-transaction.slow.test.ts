@@ -415,7 +415,10 @@ test("a read stays behind a put that waits for a lock, and a put after the commi
     const behind = second.execute({ type: "get", key: "k" }, {});
     await first.execute({ type: "commit" }, {});
 
-    expect([await waiting, await behind]).toEqual([0, { value: encodeDocument(2), version: 0 }]);
+    expect([await waiting, await behind]).toEqual([
+      0,
+      { value: encodeDocument(2), version: 0, expiresAtMs: 0 },
+    ]);
     await second.execute({ type: "commit" }, {});
     expect(await db.kv.get("k")).toBe(2);
     await expect(second.execute(put, {})).rejects.toMatchObject({ code: "TXN_ENDED" });
