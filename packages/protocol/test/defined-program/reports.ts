@@ -279,7 +279,7 @@ rowOf(cursor).is<{
   products: DocumentOf<typeof app, "products">[] | undefined;
 }>();
 rowOf(orders.find()).is<Order>();
-const withoutRelations: Pick<DefinedCollection<z.output<typeof Order>>, "get" | "count"> = orders;
+const withoutRelations: DefinedCollection<z.output<typeof Order>> = orders;
 await withoutRelations.count();
 // @ts-expect-error -- Did you mean to write 'customer'
 orders.find({ with: { custmer: true } });

@@ -6,6 +6,8 @@
  *    `string` that is no literal, which may be any path.
  * 2. `undefined` stands for a missing value.
  * 3. A `Scope` has the types of the known variables. `CURRENT` is the document.
+ * 4. The tables, also those of stages, state their variance with `in out`. Inferring it would cost
+ *    each program that has a transaction 90,000 instantiations.
  */
 import type { ExpressionPath, Head, Mistake, Scalar } from "./typed-collection.ts";
 
@@ -189,7 +191,7 @@ type ToDatePart =
   | `$${"dayOfYear" | "dayOfMonth" | "dayOfWeek" | "isoWeek" | "isoWeekYear" | "isoDayOfWeek"}`;
 
 /** The result of each operator with the operand `A`. The compiler computes only the member that it reads. */
-interface Operators<Scope, A>
+interface Operators<in out Scope, in out A>
   extends Record<ToBoolean, boolean>, Record<ToCount, number>, Record<ToText, string> {
   $literal: Widened<A>;
   $add: Added<Scope, A>;
@@ -241,7 +243,7 @@ interface Operators<Scope, A>
 }
 
 /** The result of each accumulator with the operand `A`, whose value is `V`. */
-interface Accumulators<Scope, A, V> {
+interface Accumulators<in out Scope, in out A, in out V> {
   $count: number;
   $sum: Sum<V>;
   $avg: Average<V>;

@@ -145,7 +145,7 @@ type KeepingName = "$match" | "$sort" | "$skip" | "$limit" | "$sample";
 type FollowedName = keyof Outputs<unknown, unknown, unknown>;
 
 /** The output of each stage with the operand `A`. The compiler computes only the member that it reads. */
-interface Outputs<Collections, D, A> extends Record<KeepingName, D> {
+interface Outputs<in out Collections, in out D, in out A> extends Record<KeepingName, D> {
   $count: string extends A ? unknown : { [Name in A & string]: number };
   $project: IsOpaque<A> extends true ? Partial<D> : Reshaped<D, Dotted<A>>;
   $set: IsOpaque<A> extends true ? unknown : Assigned<ScopeOf<D>, D, Dotted<A>>;
@@ -311,21 +311,21 @@ type StagesOf<A> = "pipeline" extends keyof A ? A["pipeline"] : [];
 type TypedStage<Collections, D, Given> = unknown extends Given
   ? AnyStage
   : Given extends unknown
-    ? {
-        readonly [Name in keyof AnyStage]: Name extends keyof Given &
-          keyof Operands<unknown, D, unknown>
-          ? | Operands<Collections, D, Exclude<Given[Name], undefined>>[Name]
-            | Extract<Given[Name], undefined>
-          : AnyStage[Name];
-      }
+    ? StageName<Given> extends infer Name extends keyof Given & CheckedName
+      ? [Name] extends [never]
+        ? AnyStage
+        : { readonly [Each in Name]: Operands<Collections, D, Given[Each]>[Each] }
+      : AnyStage
     : never;
 
+type CheckedName = keyof Operands<unknown, unknown, unknown>;
+
 /** The type that the operand `A` of each stage must have. */
-interface Operands<Collections, D, A, Scope = ScopeOf<D>> {
+interface Operands<in out Collections, in out D, in out A> {
   $match: string extends keyof A
     ? object
     : "$expr" extends keyof A
-      ? Filter<D> & { readonly $expr?: CheckedExpression<Scope, A["$expr"]> }
+      ? Filter<D> & { readonly $expr?: CheckedExpression<ScopeOf<D>, A["$expr"]> }
       : Filter<D>;
   /** A sort by `$meta` may have any name. */
   $sort: {
@@ -334,14 +334,14 @@ interface Operands<Collections, D, A, Scope = ScopeOf<D>> {
       | { readonly $meta: string };
   };
   $project: CheckedProjection<D, A, "">;
-  $set: CheckedExpression<Scope, A>;
-  $addFields: CheckedExpression<Scope, A>;
+  $set: CheckedExpression<ScopeOf<D>, A>;
+  $addFields: CheckedExpression<ScopeOf<D>, A>;
   $unset: CheckedField<D, A> | readonly CheckedField<D, Listed<A>>[];
-  $replaceWith: CheckedExpression<Scope, A>;
-  $replaceRoot: CheckedExpression<Scope, A>;
-  $sortByCount: CheckedExpression<Scope, A>;
-  $unwind: CheckedExpression<Scope, A>;
-  $group: { readonly [Name in keyof A]: CheckedAccumulator<Scope, A[Name]> };
+  $replaceWith: CheckedExpression<ScopeOf<D>, A>;
+  $replaceRoot: CheckedExpression<ScopeOf<D>, A>;
+  $sortByCount: CheckedExpression<ScopeOf<D>, A>;
+  $unwind: CheckedExpression<ScopeOf<D>, A>;
+  $group: { readonly [Name in keyof A]: CheckedAccumulator<ScopeOf<D>, A[Name]> };
   $lookup: IsOpaque<A> extends true ? unknown : CheckedLookup<Collections, D, A>;
   $graphLookup: { readonly [Name in keyof A]: CheckedSource<Collections, A[Name], Name> };
   $unionWith: A extends string
@@ -350,7 +350,12 @@ interface Operands<Collections, D, A, Scope = ScopeOf<D>> {
   $facet: { readonly [Name in keyof A]: CheckedPipeline<Collections, D, A[Name]> };
 }
 
-interface CheckedLookup<Collections, D, A, From = Joined<Collections, A>> {
+interface CheckedLookup<
+  in out Collections,
+  in out D,
+  in out A,
+  in out From = Joined<Collections, A>,
+> {
   readonly from?: CheckedCollection<Collections, Operand<A, "from">>;
   readonly localField?: CheckedField<D, Operand<A, "localField">>;
   readonly foreignField?: CheckedField<From, Operand<A, "foreignField">>;

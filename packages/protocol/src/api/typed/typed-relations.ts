@@ -52,7 +52,13 @@ export type CheckedWith<Collections, Relations, Given> = [keyof Relations] exten
           >;
     };
 
-interface RelatedQuery<Collections, Target, Given, Limit, D = DocumentIn<Target>> {
+interface RelatedQuery<
+  in out Collections,
+  in out Target,
+  in out Given,
+  in out Limit,
+  in out D = DocumentIn<Target>,
+> {
   /** Selects among the related documents. It does not remove the document that they belong to. */
   readonly filter?: Filter<D>;
   /** The fields to return of each related document. */
