@@ -63,14 +63,16 @@ export class FrameWriter {
   /**
    * Begins a request; its fields follow, then `end`.
    *
-   * @param fields How many follow, at most 12.
+   * @param fields How many follow. More than 12 make the head two bytes longer.
    * @param remainingMs An integer in [0, 2^32).
    */
   beginRequest(fields: number, id: number, code: number, remainingMs: number): void {
-    assert(fields <= 12 && code < 0x80, "the head of a request has a fixed width");
-    const at = this.#begin(REQUEST_HEAD_BYTES);
+    assert(fields + 3 <= 0xff && code < 0x80, "the head of a request has a fixed width");
+    const shift = fields > 12 ? WIDE_HEAD_SHIFT : 0;
+    const at = this.#begin(REQUEST_HEAD_BYTES + shift) + shift;
     const bytes = this.#writer.buffer;
-    bytes[at] = 0x90 | (fields + 3);
+    if (shift === 0) bytes[at] = 0x90 | (fields + 3);
+    else bytes.set([0xdc, 0, fields + 3], at - shift);
     bytes[at + 1] = 0xce;
     writeUint32(bytes, at + 2, id);
     bytes[at + 6] = code;
@@ -93,8 +95,13 @@ export class FrameWriter {
   copyRequest(frame: Uint8Array, from: number, to: number, remainingMs: number): void {
     const at = this.#begin(to - from);
     this.#writer.buffer.set(frame.subarray(from, to), at);
-    writeUint32(this.#writer.buffer, at + 8, remainingMs);
+    writeUint32(this.#writer.buffer, at + this.#headShift() + 8, remainingMs);
     this.end();
+  }
+
+  /** How much later than usual the id of the current request begins. */
+  #headShift(): number {
+    return this.#writer.buffer[this.#messageFrom] === 0xdc ? WIDE_HEAD_SHIFT : 0;
   }
 
   /**
@@ -113,7 +120,7 @@ export class FrameWriter {
 
   /** Sets the repeat flag, and optionally the session, of the ONCE that was just copied. */
   renumber(isRepeated: boolean, session: number | undefined): void {
-    const at = this.#messageFrom + REQUEST_HEAD_BYTES;
+    const at = this.#messageFrom + this.#headShift() + REQUEST_HEAD_BYTES;
     const { buffer } = this.#writer;
     assert(buffer[at]! <= 1 && buffer[at + 1] === 0xcf, "only a ONCE has a number");
     buffer[at] = isRepeated ? 1 : 0;
@@ -283,6 +290,8 @@ export class FrameWriter {
 /** The head of the array of messages, with a count of 16 bits. */
 const FRAME_HEAD_BYTES = 3;
 const REQUEST_HEAD_BYTES = 12;
+/** An array of more than 15 elements has a longer header. */
+const WIDE_HEAD_SHIFT = 2;
 const RESPONSE_HEAD_BYTES = 7;
 /** Whether it is repeated, and the session. */
 const ONCE_HEAD_BYTES = 10;

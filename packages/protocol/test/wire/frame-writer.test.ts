@@ -33,6 +33,27 @@ test("what is written is read", () => {
   });
 });
 
+test.each([7, 8, 30])(
+  "a numbered request with %i fields is resent with a new timeout",
+  (fields) => {
+    const writer = new FrameWriter();
+    const values = Array.from({ length: fields }, (_, at) => at);
+    writer.beginRequest(5 + fields, 3, 50, 1000);
+    writer.once({ isRepeated: false, session: 4, sequence: 5, floor: 2 }, 117);
+    for (const value of values) writer.uint(value);
+    writer.end();
+    const [from, to] = [writer.messageFrom, writer.sizeBytes];
+
+    writer.copyRequest(writer.take(), from, to, 900);
+    writer.renumber(true, 6);
+
+    const reader = new FrameReader(writer.take());
+    reader.next();
+    const read = Array.from({ length: 6 + fields }, () => reader.uint());
+    expect([reader.id, reader.code, ...read]).toEqual([3, 50, 900, 1, 6, 5, 2, 117, ...values]);
+  },
+);
+
 test("a message that fails halfway is taken back", () => {
   const writer = new FrameWriter();
   writer.beginRequest(1, 1, 10, 1);
