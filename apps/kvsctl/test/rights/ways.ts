@@ -51,6 +51,22 @@ const KEYS: Readonly<Record<string, Way>> = {
     native: (db) => db.kv.get("key1"),
     http: (http) => http.ask("GET ~/keys/key1"),
   },
+  "a get of many keys": {
+    request: "getMany",
+    place: "database",
+    native: (db) => cursor(db, { type: "getMany", keys: ["key1", "key2", "key3"] }),
+  },
+  "an increment": {
+    request: "increment",
+    place: "database",
+    native: (db) => db.kv.increment("count").then(marked),
+    http: (http) => http.ask("POST ~/keys/count", { increment: 1 }).then(marked),
+  },
+  "a watch of keys": {
+    request: "watchKeys",
+    place: "database",
+    native: (db) => db.kv.watch({ prefix: "key" }).token().then(marked),
+  },
   "a scan": {
     request: "scan",
     place: "database",
@@ -407,7 +423,8 @@ export const WAYS: Readonly<Record<string, Way>> = {
 
 /** The requests whose answers have no stored key or document. The client's every-request.slow.test.ts checks their rights. */
 export const WITHOUT_DATA: readonly string[] = [
-  "put delete batch remove addJobs scheduleJobs awaitJobs explain startChanges changeRetention setChangeRetention",
+  "put expire delete batch batchIf",
+  "remove addJobs scheduleJobs awaitJobs explain startChanges changeRetention setChangeRetention",
   "createIndex replaceIndex awaitIndex dropIndex indexes indexUsage setSchema schema validate setRules adviseRules",
   "declare createCollection collections renameCollection changeCollection drop dropDatabase databases",
   "savepoint rollbackTo prepare commit rollback inDoubt decidePrepared",
