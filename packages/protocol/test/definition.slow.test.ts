@@ -5,8 +5,8 @@ import { beforeAll, expect, test } from "vitest";
 import { LARGE_PROGRAM } from "./defined-program/large-program.ts";
 import { REPORT_PROGRAM } from "./defined-program/report-program.ts";
 
-/** The sources of this package and both programs take some 760,000. `pnpm types:time` measures the time. */
-const INSTANTIATIONS_MAX = 1_100_000;
+/** The sources of this package and the four programs take some 1,170,000. `pnpm types:time` measures the time. */
+const INSTANTIATIONS_MAX = 1_400_000;
 const DIRECTIVE = "@ts-expect-error -- ";
 
 const PROGRAMS = ["program.ts", "reports.ts"];

@@ -181,14 +181,14 @@ interface Relating<Collections, Relations, With> {
  *
  * @typeParam Index The names that `hint` accepts.
  * @typeParam Collections The collections of the definition, which pipelines and relations can read.
- * @typeParam Relations The relations of this collection.
+ * @typeParam Relations The relations of this collection. The default fits every collection.
  */
 export interface DefinedCollection<
   T extends object,
   Input = T,
   Index extends string = string,
   Collections = DatabaseDefinition["collections"],
-  Relations = unknown,
+  Relations = never,
 > extends Omit<TypedCollection<T, IdOf<T>, Index, Found<T>, StrictUpdate<Found<T>>>, OwnMethod> {
   /**
    * Returns a cursor over the matching documents. The query runs when you first use the cursor.

@@ -36,21 +36,23 @@ type TargetOf<Collections, Relation> = Collections[Relation[("one" | "many") & k
 type DocumentIn<Given> = Found<SchemaOutput<Given>>;
 
 /** The type that the option `with` must have, where the compiler has inferred `Given` for it. */
-export type CheckedWith<Collections, Relations, Given> = [keyof Relations] extends [never]
-  ? Mistake<"the collection has no relations">
-  : {
-      readonly [Name in keyof Relations]?:
-        | boolean
-        | undefined
-        | RelatedQuery<
-            Collections,
-            TargetOf<Collections, Relations[Name]>,
-            Given[Name & keyof Given],
-            "many" extends keyof Relations[Name]
-              ? number
-              : Mistake<"a relation to one has no limit">
-          >;
-    };
+export type CheckedWith<Collections, Relations, Given> = [Relations] extends [never]
+  ? never
+  : [keyof Relations] extends [never]
+    ? Mistake<"the collection has no relations">
+    : {
+        readonly [Name in keyof Relations]?:
+          | boolean
+          | undefined
+          | RelatedQuery<
+              Collections,
+              TargetOf<Collections, Relations[Name]>,
+              Given[Name & keyof Given],
+              "many" extends keyof Relations[Name]
+                ? number
+                : Mistake<"a relation to one has no limit">
+            >;
+      };
 
 interface RelatedQuery<
   in out Collections,
