@@ -98,6 +98,7 @@ import {
   type RulesExplanation,
   checkedClaims,
 } from "../../data/document-rules.ts";
+import type { Inferring, UnlessUpserted } from "../typed/typed-collection.ts";
 import { RelatedReads } from "./related-reads.ts";
 import type { CollectionRules } from "./collection-rules.ts";
 import { encodeDocumentRules } from "../../requests/rules-requests.ts";
@@ -424,12 +425,6 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * ```
    */
   deleteMany(filter: object, options?: DeleteManyOptions): Promise<DeleteResult>;
-  /** Updates the first matching document or inserts one, and returns the new document. */
-  findOneAndUpdate(
-    filter: object,
-    update: object,
-    options: UpdateOneOptions & ReturnOptions & ReturningUpsert,
-  ): Promise<Stored<T, Id>>;
   /**
    * Updates the first matching document, and returns it as it was before the update. Pass
    * `returnDocument: "after"` to get the updated document instead.
@@ -442,17 +437,11 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * const ada = await people.findOneAndUpdate({ name: "Ada" }, { $set: { born: 1815 } });
    * ```
    */
-  findOneAndUpdate(
+  findOneAndUpdate<const Options = unknown>(
     filter: object,
     update: object,
-    options?: UpdateOneOptions & ReturnOptions,
-  ): Promise<Stored<T, Id> | undefined>;
-  /** Replaces the first matching document or inserts one, and returns the new document. */
-  findOneAndReplace(
-    filter: object,
-    replacement: Written<T, Id>,
-    options: ReplaceOneOptions & ReturnOptions & ReturningUpsert,
-  ): Promise<Stored<T, Id>>;
+    options?: UpdateOneOptions & ReturnOptions & Inferring<Options, unknown>,
+  ): Promise<Stored<T, Id> | UnlessUpserted<Options>>;
   /**
    * Replaces the first matching document, and returns it as it was before. Pass
    * `returnDocument: "after"` to get the new document instead.
@@ -460,11 +449,11 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
    * @returns The document, or `undefined` if there is none to return. After an upsert that inserts,
    *   only `"after"` returns a document.
    */
-  findOneAndReplace(
+  findOneAndReplace<const Options = unknown>(
     filter: object,
     replacement: Written<T, Id>,
-    options?: ReplaceOneOptions & ReturnOptions,
-  ): Promise<Stored<T, Id> | undefined>;
+    options?: ReplaceOneOptions & ReturnOptions & Inferring<Options, unknown>,
+  ): Promise<Stored<T, Id> | UnlessUpserted<Options>>;
   /** Removes the first matching document and returns it, or `undefined` if none matches. */
   findOneAndDelete(
     filter: object,
@@ -546,12 +535,6 @@ export type AggregateOptions = Omit<Aggregation, "pipeline" | "explain" | "makes
   DocumentReadOptions;
 
 export type FindOneOptions = Omit<FindQuery, "filter" | "limit"> & DocumentReadOptions;
-
-/** The options with which `findOneAndUpdate` and `findOneAndReplace` always return a document. */
-export interface ReturningUpsert {
-  readonly upsert: true;
-  readonly returnDocument: "after";
-}
 
 export interface DocumentCondition {
   /**

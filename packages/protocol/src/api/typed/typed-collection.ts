@@ -9,7 +9,6 @@ import type {
   Collection,
   CollectionOptions,
   DocumentReadOptions,
-  ReturningUpsert,
   Stored,
   Written,
 } from "../collections/collection.ts";
@@ -473,7 +472,12 @@ export interface Projecting<D, Given> {
 }
 
 /** `undefined`, unless the options make a call always return a document. Overloads would obscure the compiler's errors. */
-type UnlessUpserted<Options> = Options extends ReturningUpsert ? never : undefined;
+export type UnlessUpserted<Options> = Options extends {
+  readonly upsert: true;
+  readonly returnDocument: "after";
+}
+  ? never
+  : undefined;
 
 type Matching<Options, D, Index> = Typed<Omit<Options, "atomic" | "bypassValidation">, D, Index> & {
   readonly filter: Filter<D>;

@@ -38,10 +38,7 @@ export function parsingUpdates(
   const methods = BY_FILTER.map((name) => [
     name,
     async (filter: object, change: object, options: never) =>
-      await (plain[name] as Collection<object>["updateOne"])(
-        ...parse([filter, change], options),
-        options,
-      ),
+      await plain[name](...parse([filter, change], options), options),
   ]);
   return {
     ...(Object.fromEntries(methods) as object),
