@@ -10,7 +10,7 @@ import type { Contender, RunContext } from "../suite.ts";
 import { inNewFolder } from "./document-stores.ts";
 
 const PAGE_DOCUMENTS = 50;
-const PAGES = 2000;
+const PAGES = 1000;
 const CUSTOMERS = 10_000;
 const ORDERS_OF_CUSTOMER = 5;
 /** A prime, so that the orders of a page have different customers, which lie far apart. */
