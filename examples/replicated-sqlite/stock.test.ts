@@ -75,7 +75,7 @@ async function ask(id: number, method: string, path: string): Promise<{ leader?:
     const request = { method, headers: { connection: "close" } };
     const response = await fetch(`http://127.0.0.1:${BASE_PORT + id}/${path}`, request);
     const body = (await response.json()) as { leader?: number; outcome?: string };
-    if (body.outcome === "none") continue;
+    if (response.status === 503 && body.outcome === "none") continue;
     assert.notEqual(response.status, 503, JSON.stringify(body));
     return body;
   }

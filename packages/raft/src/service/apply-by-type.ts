@@ -1,15 +1,15 @@
 /** An `apply` that is made of one function for each type of command, and the types derived from it. */
 import { argumentError, describeValue, requireFunction, requireObject } from "@kvs/env/internal";
 
-/** Exists only in types. It lets the type of a command carry the type of its result. */
-declare const RESULT: unique symbol;
-
 type Handlers = Readonly<Record<string, (command: never) => unknown>>;
 
-/** The commands that some handlers accept. Each has the name of its handler as `type`. */
+/**
+ * The commands that some handlers accept. Each has the name of its handler as `type`. The member
+ * `~result` exists only in types. It is no symbol, because users' declarations could not name that.
+ */
 export type CommandOf<Functions extends Handlers> = {
   [Type in keyof Functions & string]: { readonly type: Type } & FieldsOf<Functions[Type]> & {
-      readonly [RESULT]?: [Awaited<ReturnType<Functions[Type]>>];
+      readonly "~result"?: [Awaited<ReturnType<Functions[Type]>>];
     };
 }[keyof Functions & string];
 
@@ -18,14 +18,14 @@ type FieldsOf<Handler> = Handler extends (command: infer Fields) => unknown ? Fi
 /** The result of the commands of one type that come from `applyByType`. */
 export type ResultOf<Command, Type> = Command extends {
   readonly type: Type;
-  readonly [RESULT]?: [infer Result];
+  readonly "~result"?: [infer Result];
 }
   ? Result
   : never;
 
 /** The values of `type` of the commands that come from `applyByType`. */
 export type TypeOf<Command> = Command extends { readonly type: infer Type extends string }
-  ? typeof RESULT extends keyof Command
+  ? "~result" extends keyof Command
     ? Type
     : never
   : never;
