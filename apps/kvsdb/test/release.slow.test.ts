@@ -344,6 +344,12 @@ test("the example of an HTTP API passes its tests, starts, and stops at a signal
   expect([status, await once(server, "exit")]).toEqual([404, [0, null]]);
 });
 
+test("the example of a shop passes its tests, in which two releases run through a migration", async () => {
+  const cwd = await installExample("shop", [KVSDB]);
+
+  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 8\n# fail 0\n");
+}, 600_000);
+
 test("the example of an outbox passes its test, which kills it with SIGKILL", async () => {
   const cwd = await installExample("outbox", [KVSDB]);
 
