@@ -9,6 +9,7 @@ const FILES = {
   "apps/operator/package.json": '{\n  "version": "0.3.0"\n}',
   "apps/operator/Dockerfile": "# -t kvs-operator:0.3.0",
   "apps/memory-server/README.md": "kvsdb-memory-server-0.3.0.tgz",
+  "examples/mongoose-vitest/README.md": "mongodb-memory-server@file:kvsdb-0.3.0.tgz",
   "deploy/helm/kvs-operator/Chart.yaml": "version: 0.2.0\nappVersion: 0.2.0\n",
   "deploy/helm/kvs-operator/values.yaml": "image: kvs-operator:0.3.0",
   "docs/operating/cluster.md": "│ 127.0.0.1:5001 │ 8   │ 0      │ 0.3.0   │",
