@@ -405,6 +405,15 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       valuesRead(call, before[0]).includes(null),
   },
   {
+    name: "two-failed-arguments",
+    reason: "both arguments of an operator fail, and MongoDB computes the second one first",
+    documented: ["expressions.md", "If several arguments fail, either error may be reported"],
+    explains: (comparison, kind) =>
+      kind === "error code" &&
+      refusesWith(/ at projection\.result\.\$\w+\[0\]\.\$/)(comparison) &&
+      /\}, \{\$\w+: /.test(show(comparison.call)),
+  },
+  {
     name: "partial-by-pattern",
     reason: "the planner could not tell which queries such an index serves",
     documented: [
