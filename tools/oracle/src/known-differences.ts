@@ -10,6 +10,7 @@ import {
   ObjectId,
   compareValues,
   documentOf,
+  entriesIn,
   entriesOf,
   isDocument,
   memberOf,
@@ -414,6 +415,13 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       /\}, \{\$\w+: /.test(show(comparison.call)),
   },
   {
+    name: "constant-in-branch",
+    reason: "MongoDB computes a constant branch beforehand, and fails although it is not taken",
+    documented: ["expressions.md", "A branch that is not taken raises no error"],
+    explains: ({ call }, kind) =>
+      kind === "only MongoDB fails" && /\b(?:onError|onNull): \{\$\w+: \[?"(?!\$)/.test(show(call)),
+  },
+  {
     name: "partial-by-pattern",
     reason: "the planner could not tell which queries such an index serves",
     documented: [
@@ -455,14 +463,23 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     name: "projected-position",
     reason: "MongoDB projects first, which empties the array, and then sorts by a position in it",
-    documented: [
-      "query-language.md",
-      "A sort by a position sees the document before its projection",
-    ],
+    documented: ["query-language.md", "A sort sees the document before its projection"],
     explains: ({ call }, kind) =>
       kind === "result" &&
       hasPosition(call.options?.["sort"]) &&
       sharesPath(call.options!["sort"], call.options!["projection"]),
+  },
+  {
+    name: "projected-elements",
+    reason: "MongoDB projects first, which drops the elements that sort as null, and then sorts",
+    documented: ["query-language.md", "A sort sees the document before its projection"],
+    explains: ({ call: { options }, before }, kind) =>
+      kind === "result" &&
+      entriesIn(options?.["sort"]).some(
+        ([path]) =>
+          entriesIn(options!["projection"]).some(([projected]) => projected === path) &&
+          before.some((document) => crossesMixedArray(document, path)),
+      ),
   },
   {
     name: "sort-after-id",
@@ -581,6 +598,14 @@ function valuesRead(call: Call, document: DocumentValue | undefined): DocumentVa
 
 function hasPosition(fields: DocumentValue | undefined): boolean {
   return isDocument(fields) && entriesOf(fields).some(([path]) => /\.\d/.test(path));
+}
+
+/** Whether a path goes on through an array that has both objects and other values. */
+function crossesMixedArray(document: DocumentValue, path: string): boolean {
+  const [name, next] = path.split(".");
+  const member = isDocument(document) ? memberOf(document, name!) : undefined;
+  if (next === undefined || !Array.isArray(member)) return false;
+  return member.some(isDocument) && !member.every(isDocument);
 }
 
 /** Whether a projection names a path with a position that is a field of the sort, or leads to one. */
