@@ -173,6 +173,49 @@ export const DECLARATION_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a typed handle's writes depend on its own definition, and the plain handle's on any",
+    async run(database) {
+      const current = { collections: { users: {}, source: {} } };
+      const next = { ...current, migrations: [{ name: "next" }] };
+      const indexed = { collections: { ...current.collections, users: OPTIONS } };
+      await migrate(database, current);
+      await database.collection("source").insert({});
+      await database.collection("users").setRules({ read: {}, write: {} });
+      const [early, db, ...late] = [next, current, indexed, next].map(
+        (app) => database.with(app) as unknown as Database,
+      );
+      const inLease: Write = async (handle, user) => {
+        await using lease = await handle.lease("writer");
+        await lease.transaction((tx) => tx.collection<object>("users").insert(user));
+      };
+      const asUser: Write = (handle, user) =>
+        handle.as({ sub: "ada" }).transaction((tx) => tx.collection<object>("users").insert(user));
+
+      for (const write of [...Object.values(WRITES), inLease, asUser]) {
+        await write(database, { email: "a" });
+        await write(db!, { email: "a" });
+        for (const other of [early!, ...late])
+          await expectError("MIGRATION_MISMATCH", () => write(other, { email: "a" }));
+      }
+    },
+  },
+  {
+    name: "without migrate, each typed handle writes under its own schema",
+    async run(database) {
+      const usersWith = (field: string) =>
+        database
+          .with({ collections: { users: { schema: { required: [field] } } } })
+          .collection("users");
+      const [named, mailed] = [usersWith("name"), usersWith("email")];
+
+      for (const value of ["a", "b"]) {
+        await named.insert({ name: value });
+        await mailed.insert({ email: value });
+        await expectError("SCHEMA_VIOLATION", () => named.insert({ email: value }));
+      }
+    },
+  },
+  {
     name: "every read returns a declared long as a bigint, which can be written back",
     async run(database) {
       const accounts = database.collection("accounts", {

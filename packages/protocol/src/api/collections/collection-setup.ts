@@ -6,7 +6,7 @@ import {
   encodeDocument,
   toExact,
 } from "@kvs/codec/internal";
-import { ignoreFailure, isKvsError } from "@kvs/env/internal";
+import { ManyFields, ignoreFailure, isKvsError } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { type Collection, type CollectionOptions, ExecutorCollection } from "./collection.ts";
 import { Encoded, keyBytes } from "../../data/encoded.ts";
@@ -45,7 +45,10 @@ export interface DefinedCollection {
   /** The definition that it belongs to. */
   readonly source: object;
   readonly schema: object | undefined;
-  readonly setUp: (executor: Executor) => Promise<void>;
+  /** Equal for definitions that need the same of `migrate`. */
+  readonly demands: () => string;
+  /** Returns whether it has changed the stored schema. */
+  readonly setUp: (executor: Executor) => Promise<boolean>;
 }
 
 /**
@@ -53,25 +56,36 @@ export interface DefinedCollection {
  * indexes add up. If a setup fails, the requests that waited for it fail without an effect, and the
  * next request tries again.
  */
-export class CollectionSetup {
+export class CollectionSetup extends ManyFields {
   readonly #executor: Executor;
   readonly #name: string;
   #schema: DeclaredSchema | undefined;
   readonly #indexes = new Map<string, IndexDefinition>();
-  #defined: DefinedCollection | undefined;
+  /** By their `source`. */
+  readonly #defined = new WeakMap<object, DefinedCollection>();
+  /** The last definition with each of the `demands`, so that equal ones do not add up. */
+  readonly #choices = new Map<string, DefinedCollection>();
+  #latest: DefinedCollection | undefined;
+  /** The sources of the definitions whose writes need no more setup. */
+  #writable = new WeakSet<object>();
   /** False while only transactions have declared something. */
   #isRequired = false;
   #reached = 0;
+  /** Tells a setup whether it has been outdated while it ran. */
+  #round = 0;
   #isPrepared = true;
   #isReportDue = false;
   /** The latest setup, while it is under way. */
-  #running: { readonly need: Need; readonly done: Promise<void> } | undefined;
+  #running:
+    | { readonly need: Need; readonly own: object | undefined; readonly done: Promise<void> }
+    | undefined;
   /** Settles when the earlier setups, drops and renames are over. */
   #earlier: Promise<unknown> | undefined;
   /** The schema that reads follow, and its conversion, which the first read derives. */
   #reads: { readonly schema?: object | undefined; longs?: RestoreLongs | undefined } = {};
 
   constructor(executor: Executor, name: string) {
+    super();
     this.#executor = executor;
     this.#name = name;
   }
@@ -88,7 +102,7 @@ export class CollectionSetup {
     const indexes = indexesOf(options);
     const before = this.#schema;
     this.#isRequired = true;
-    this.#reached = 0;
+    this.#forgetSetups();
     this.#addIndexes(indexes);
     if (rules === undefined) return;
     this.#schema = { rules, onChange: options.onSchemaChange, replaces: true };
@@ -98,7 +112,7 @@ export class CollectionSetup {
 
   /** Takes the options of `Transaction.collection`. They add what is missing, and replace nothing. */
   supplement(options: CollectionOptions<object>): void {
-    if (this.#defined !== undefined) return;
+    if (this.#latest !== undefined) return;
     this.#addIndexes(indexesOf(options).filter((index) => !this.#indexes.has(indexNameOf(index))));
     const rules = this.#schema === undefined ? rulesOf(options) : undefined;
     if (rules === undefined) return;
@@ -107,8 +121,12 @@ export class CollectionSetup {
   }
 
   define(defined: DefinedCollection): void {
-    if (this.#defined?.source === defined.source) return;
-    this.#defined = defined;
+    if (this.#latest?.source === defined.source) return;
+    const demands = defined.demands();
+    this.#latest = defined;
+    this.#defined.set(defined.source, defined);
+    this.#choices.delete(demands);
+    this.#choices.set(demands, defined);
     if (defined.schema !== undefined) this.#reads = { schema: defined.schema };
     this.#reached = Math.min(this.#reached, Need.PREPARE);
     this.#running = undefined;
@@ -116,7 +134,7 @@ export class CollectionSetup {
 
   /** Has the next request set the collection up again, after `change` has settled. */
   repeat(change?: unknown): void {
-    this.#reached = 0;
+    this.#forgetSetups();
     this.#isPrepared = this.#schema === undefined && this.#indexes.size === 0;
     this.#running = undefined;
     if (change !== undefined)
@@ -136,10 +154,18 @@ export class CollectionSetup {
     this.#earlier = Promise.allSettled([this.#earlier, Promise.resolve(answer).then(forget)]);
   }
 
-  /** Sets the collection up for a request. Returns `undefined` if there is nothing to wait for. */
-  until(need: Need): Promise<void> | undefined {
-    if (this.#reached >= need) return undefined;
-    if (this.#running !== undefined && this.#running.need >= need) return this.#running.done;
+  /**
+   * Sets the collection up for a request. Returns `undefined` if there is nothing to wait for.
+   *
+   * @param source The definition of the typed handle that writes. Without one, any definition will do.
+   */
+  until(need: Need, source?: object): Promise<void> | undefined {
+    if (source !== undefined && this.#writable.has(source)) return undefined;
+    const own = source && this.#defined.get(source);
+    if (own === undefined && this.#reached >= need) return undefined;
+    const before = this.#running;
+    if (before !== undefined && before.need >= need && before.own === own) return before.done;
+    const round = this.#round;
     const end = (reached: number): void => {
       if (this.#running !== running) return;
       this.#running = undefined;
@@ -147,15 +173,18 @@ export class CollectionSetup {
       this.#isPrepared ||= need > Need.READ;
     };
     const done = Promise.resolve(this.#earlier)
-      .then(() => this.#setUp(need))
+      .then(() => this.#setUp(need, own))
       .then(
-        () => end(need),
+        () => {
+          if (own !== undefined && this.#round === round) this.#writable.add(own.source);
+          end(need);
+        },
         (error: unknown) => {
           end(this.#reached);
           throw withOutcome(error, "none", "could not set up the collection");
         },
       );
-    const running = (this.#running = { need, done });
+    const running = (this.#running = { need, own, done });
     this.#earlier = done.catch(ignoreFailure);
     return done;
   }
@@ -163,6 +192,12 @@ export class CollectionSetup {
   /** Tries once to reach `Need.PREPARE`. A failure is left for the first write to report. */
   prepare(): Promise<void> | undefined {
     return this.#isPrepared ? undefined : this.until(Need.PREPARE)?.catch(ignoreFailure);
+  }
+
+  #forgetSetups(): void {
+    this.#reached = 0;
+    this.#writable = new WeakSet();
+    this.#round++;
   }
 
   #addIndexes(indexes: readonly IndexDefinition[]): void {
@@ -179,16 +214,26 @@ export class CollectionSetup {
     this.repeat();
   }
 
-  async #setUp(need: Need): Promise<void> {
+  async #setUp(need: Need, own: DefinedCollection | undefined): Promise<void> {
     const executor = this.#executor;
     const collection = new ExecutorCollection(executor, this.#name);
     const schema = need === Need.READ ? undefined : this.#schema;
     const indexes = [...this.#indexes.values()];
-    if (need === Need.WRITE) await this.#defined?.setUp(executor);
+    if (need === Need.WRITE) await this.#setUpAny(own ? [own] : [...this.#choices.values()]);
     if (schema === undefined && indexes.length === 0) return;
     if (!this.#isRequired && (await indexesIfPermitted(collection)) === undefined) return;
     if (schema !== undefined) await this.#setSchema(schema, need);
     await createMissingIndexes(collection, indexes);
+  }
+
+  /** Sets up the last of these definitions that `migrate` has reached. */
+  async #setUpAny(choices: DefinedCollection[]): Promise<void> {
+    try {
+      if (await choices.pop()?.setUp(this.#executor)) this.#writable = new WeakSet();
+    } catch (error) {
+      if (choices.length === 0 || !isKvsError(error, "MIGRATION_MISMATCH")) throw error;
+      await this.#setUpAny(choices);
+    }
   }
 
   async #setSchema({ rules, onChange, replaces }: DeclaredSchema, need: Need): Promise<void> {

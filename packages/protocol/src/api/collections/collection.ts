@@ -559,6 +559,7 @@ const READS: CallerContext = { decodes: true };
 /** Implements `Collection` over an executor. */
 export class ExecutorCollection<T extends object, Id = string> implements Collection<T, Id> {
   readonly name: string;
+  readonly #given: Executor;
   readonly #executor: Executor;
   readonly #isInTransaction: boolean;
   readonly #readers: LiveReaders | undefined;
@@ -571,10 +572,21 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   /** @param name One that `checkCollectionName` accepts. */
   constructor(executor: Executor, name: string, isInTransaction = false, readers?: LiveReaders) {
     this.#readers = readers;
+    this.#given = executor;
     this.#executor = new CallerStackExecutor(executor);
     this.name = name;
     this.#isInTransaction = isInTransaction;
     this.#writes = new CollectionWrites(this, this.#executor, isInTransaction, readers?.loginEnd);
+  }
+
+  /** The same collection, with a layer over its executor. */
+  "~through"(layer: (inner: Executor) => Executor): Collection<T, Id> {
+    return new ExecutorCollection(
+      layer(this.#given),
+      this.name,
+      this.#isInTransaction,
+      this.#readers,
+    );
   }
 
   async insert(document: T, callback?: unknown): Promise<Id> {

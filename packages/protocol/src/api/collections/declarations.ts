@@ -9,6 +9,7 @@
  * 3. Requests to one collection keep their order, and so do all requests of one transaction.
  * 4. After a drop or a rename through this handle, the collection is set up again.
  * 5. Fields that a schema declares as longs are read as `bigint`.
+ * 6. A write of a typed handle needs its own definition. Any other write needs one of the definitions.
  */
 import { checkCollectionName } from "../../base/names.ts";
 import type { BeginOptions } from "../../data/transaction-options.ts";
@@ -102,7 +103,9 @@ export class Declarations implements DatabaseExecutor {
       if (this.#setups.size === 0) return inner.execute(request, context);
       const setup = this.#setups.get(collectionOf(request));
       const writable = options.readOnly === true ? undefined : setup;
-      const ready = storesDocuments(request) ? writable?.until(Need.WRITE) : writable?.prepare();
+      const ready = storesDocuments(request)
+        ? writable?.until(Need.WRITE, definitionOf(request))
+        : writable?.prepare();
       const answer = (queue ??= new RequestQueue()).pass(inner, request, context, ready);
       return withLongs(setup, request, context, answer);
     });
@@ -118,10 +121,11 @@ export class Declarations implements DatabaseExecutor {
   #pass<R extends DataRequest>(request: R, context: CallerContext, need?: Need): Answer<R> {
     const name = collectionOf(request);
     const setup = this.#setups.get(name);
+    const ready = need && setup?.until(need, definitionOf(request));
     const answer =
       setup === undefined
         ? this.#inner.execute(request, context)
-        : this.#queues.get(name)!.pass(this.#inner, request, context, need && setup.until(need));
+        : this.#queues.get(name)!.pass(this.#inner, request, context, ready);
     this.#noteChange(request, answer);
     return withLongs(setup, request, context, answer);
   }
@@ -136,6 +140,24 @@ export class Declarations implements DatabaseExecutor {
     if (type === "setSchema" || type === "dropIndex")
       this.#setups.get(request.collection)?.withdraw(request, answer);
   }
+}
+
+/** A member of the request, because `atCommit` keeps no context. No format encodes it. */
+const DEFINITION = Symbol("definition");
+
+/** Rule 6: an executor whose writes are those of a typed handle with this definition. */
+export function writingAs(definition: object, inner: Executor): Executor {
+  return {
+    execute: (request, context) =>
+      inner.execute(
+        storesDocuments(request) ? { ...request, [DEFINITION]: definition } : request,
+        context,
+      ),
+  };
+}
+
+function definitionOf(request: DataRequest): object | undefined {
+  return (request as { readonly [DEFINITION]?: object })[DEFINITION];
 }
 
 /** The executor of a transaction without the declarations of its handle, for a migration. */

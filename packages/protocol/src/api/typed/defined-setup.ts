@@ -12,6 +12,7 @@ import {
   createMissingIndexes,
   indexNameOf,
   indexesIfPermitted,
+  indexesOf,
   storeSchema,
 } from "../collections/collection-setup.ts";
 import { ExecutorCollection } from "../collections/collection.ts";
@@ -25,16 +26,17 @@ import {
  * If `migrate` manages the collection, checks that it has come far enough for this definition.
  * Otherwise sets the collection up, as `collection(name, options)` does.
  *
+ * @returns Whether the stored schema has changed.
  * @throws {KvsError} `MIGRATION_MISMATCH`, and the errors of a setup.
  */
 export async function setUpDefined(
   executor: Executor,
   definition: DatabaseDefinition,
   name: string,
-): Promise<void> {
+): Promise<boolean> {
   const collection = new ExecutorCollection(executor, name);
   const existing = await indexesIfPermitted(collection);
-  if (existing === undefined) return;
+  if (existing === undefined) return false;
   const [found] = await executor.execute({ type: "collections", name }, PLAIN);
   const wanted = declarationOf(definition, name);
   if (found?.declared !== undefined) {
@@ -44,7 +46,7 @@ export async function setUpDefined(
       (index) => index.unique !== true || ready.some((each) => each.name === indexNameOf(index)),
     );
     // A newer definition may have dropped an index on purpose.
-    if (ahead > 0 || (ahead === 0 && hasIndexes)) return;
+    if (ahead > 0 || (ahead === 0 && hasIndexes)) return false;
     const message =
       `collection ${quote(name)} must be migrated to this definition before it is written, ` +
       "because it lacks its schema or a unique index; await migrate(db, definition) first";
@@ -52,9 +54,16 @@ export async function setUpDefined(
   }
   await storeOptions(executor, wanted, found);
   const { rules } = wanted;
-  if (rules !== undefined && Object.keys(decodeRules(rules.bytes).schema).length > 0)
-    await storeSchema(executor, name, rules, true);
+  const hasSchema = rules !== undefined && Object.keys(decodeRules(rules.bytes).schema).length > 0;
+  const isChanged = hasSchema && (await storeSchema(executor, name, rules, true));
   await createMissingIndexes(collection, wanted.indexes);
+  return isChanged;
+}
+
+/** All that `MIGRATION_MISMATCH` depends on in a definition: its revision and its unique indexes. */
+export function demandsOf({ collections, migrations }: DatabaseDefinition, name: string): string {
+  const unique = indexesOf(collections[name]!).filter((index) => index.unique === true);
+  return JSON.stringify([migrations?.length ?? 0, ...unique.map(indexNameOf)]);
 }
 
 /** Creates a missing collection with its options. An existing one gets only a missing validator. */

@@ -10,10 +10,10 @@ import { quote } from "@kvs/env/internal";
 import { isStandardSchema } from "../../data/standard-schema.ts";
 import type { NotingWrites } from "../transactions/at-commit.ts";
 import type { ChangeFeed, DatabaseChange } from "../change-feed.ts";
-import type { Collection } from "../collections/collection.ts";
-import type { Declarations } from "../collections/declarations.ts";
+import type { Collection, ExecutorCollection } from "../collections/collection.ts";
+import { type Declarations, writingAs } from "../collections/declarations.ts";
 import type { Executor } from "../../executors/executor.ts";
-import { setUpDefined } from "./defined-setup.ts";
+import { demandsOf, setUpDefined } from "./defined-setup.ts";
 import type { Database } from "../database.ts";
 import {
   type CollectionDefinition,
@@ -39,8 +39,10 @@ export function withDefinition(
 ): Database {
   checkDefinition(definition);
   for (const [name, { schema }] of Object.entries(definition.collections)) {
-    const setUp = (executor: Executor): Promise<void> => setUpDefined(executor, definition, name);
-    declarations.setupOf(name).define({ source: definition, schema, setUp });
+    const setUp = (executor: Executor): Promise<boolean> =>
+      setUpDefined(executor, definition, name);
+    const demands = (): string => demandsOf(definition, name);
+    declarations.setupOf(name).define({ source: definition, schema, demands, setUp });
   }
   return withOverlays(database, new Overlays(definition, (name) => declarations.longsOf(name)));
 }
@@ -82,11 +84,11 @@ class Overlays {
   readonly #documentParsers: ReadonlyMap<string, SchemaParser>;
   readonly #jobParsers: ReadonlyMap<string, SchemaParser>;
   readonly #relations: RelationSource;
+  readonly #writing: (inner: Executor) => Executor;
 
-  constructor(
-    { collections, queues = {} }: DatabaseDefinition,
-    longsOf: RelationSource["longsOf"],
-  ) {
+  constructor(definition: DatabaseDefinition, longsOf: RelationSource["longsOf"]) {
+    const { collections, queues = {} } = definition;
+    this.#writing = (inner) => writingAs(definition, inner);
     this.#collections = collections;
     this.#relations = { collections, longsOf };
     this.#documentParsers = parsersOf("collection", collections);
@@ -115,7 +117,10 @@ class Overlays {
     });
   }
 
-  #parsing(name: string, plain: Collection<object>): Collection<object> {
+  #parsing(name: string, given: Collection<object>): Collection<object> {
+    // A program that replaces `begin` may return collections of its own.
+    const plain =
+      (given as Partial<ExecutorCollection<object>>)["~through"]?.(this.#writing) ?? given;
     const parser = this.#documentParsers.get(name);
     if (parser === undefined) return plain;
     return parsingCollection(plain, parser, this.#collections[name]!);
