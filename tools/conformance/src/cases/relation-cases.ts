@@ -254,6 +254,7 @@ export const RELATION_CASES: readonly ConformanceCase[] = [
           /live queries/u,
         ],
         [() => database.collection("orders").findOne({}, { with: {} } as never), /db\.with/u],
+        [define({ b: { many: "a", foreignKey: "x" } }), /relation "b" has no option "foreignKey"/u],
         [define({ b: "a" }), /"relations" must be an object/u],
         [define({ b: { one: "a" } }), /must have .* "localField" or "foreignField"/u],
         [define({ b: { one: "c", localField: "x" } }), /must name a collection/u],

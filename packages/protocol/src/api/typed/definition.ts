@@ -175,12 +175,7 @@ const COLLECTION: KnownOptions<CollectionDefinition> = new KnownOptions("it", {
   relations: true,
   ...CREATE_OPTION_NAMES,
 });
-const RELATION: KnownOptions<RelationDefinition> = new KnownOptions("it", {
-  one: true,
-  many: true,
-  localField: true,
-  foreignField: true,
-});
+const RELATION_NAMES = { one: true, many: true, localField: true, foreignField: true } as const;
 const QUEUE: KnownOptions<QueueDefinition> = new KnownOptions("it", { schema: true });
 
 /**
@@ -218,10 +213,10 @@ function checkRelations(
     throw badArgument("relations", message);
   }
   for (const [name, relation] of Object.entries(relations)) {
-    const problem =
-      targetProblem(RELATION.read(relation), collections) ?? nameProblem(name, relations);
-    if (problem !== undefined)
-      throw badArgument("relations", `the relation ${quote(name)} ${problem}`);
+    const subject = `the relation ${quote(name)}`;
+    new KnownOptions<RelationDefinition>(subject, RELATION_NAMES).read(relation);
+    const problem = targetProblem(relation, collections) ?? nameProblem(name, relations);
+    if (problem !== undefined) throw badArgument("relations", `${subject} ${problem}`);
   }
 }
 
