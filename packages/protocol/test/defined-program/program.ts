@@ -5,13 +5,17 @@
 import type { DocumentObject } from "@kvs/codec";
 import * as z from "zod";
 import {
+  type ChangeOf,
   type Database,
   type DatabaseDefinition,
   type DocumentOf,
   type Filter,
+  type SortOf,
   type Transaction,
   type TypedDatabase,
+  type TypedRuledDatabase,
   type TypedTransaction,
+  type Update,
   defineDatabase,
   transactionAcross,
 } from "../../src/index.ts";
@@ -105,6 +109,29 @@ await orders.updateOne({}, { $inc: { state: 1 } });
 await orders.update("a", { $unset: { total: "" } });
 // @ts-expect-error -- address.city is required
 await orders.updateMany({}, { $unset: { "address.city": 1 } });
+
+// The types that the manual names
+declare const update: Update<Order>;
+declare const ofNote: Update<DocumentOf<typeof app, "notes">>;
+declare const sort: SortOf<Order>;
+declare const where: Filter<Order>;
+await orders.update("a", update);
+await orders.updateOne(where, update, { sort });
+await orders.findOneAndUpdate(where, update, { sort });
+await orders.bulkWrite([{ updateMany: { filter: where, update } }]);
+await db.collection("notes").update("a", ofNote);
+orders.find({ filter: where, sort }).sort(sort);
+export const ruled: TypedRuledDatabase<typeof app> = db.as({});
+export const begun: TypedTransaction<typeof app> = await ruled.begin();
+begun.atCommit.collection("orders").updateOne(where, update);
+for await (const { changes } of db.watch()) typeOf(changes[0]!).is<ChangeOf<typeof app>>();
+const removal = { $unset: { total: "" } } as const;
+// @ts-expect-error -- the field total is required
+await orders.updateOne({}, removal);
+// @ts-expect-error -- parameter of type '"mail"'
+db.queue("mial");
+// @ts-expect-error -- parameter of type '"mail"'
+begun.queue("mial");
 
 // Reads
 const filter: Filter<Order> = {};

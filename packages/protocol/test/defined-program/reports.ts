@@ -307,6 +307,40 @@ defineDatabase({
   },
 });
 
+// Conditional stages
+const conditional = orders.aggregate([
+  { $set: { net: "$cents" } },
+  ...(flag ? [{ $match: { state: "paid" } }, { $limit: 5 }] : []),
+  { $group: { _id: "$customerId", net: { $sum: "$net" } } },
+  { $sort: { net: -1 } },
+]);
+rowOf(conditional).is<{ _id: string; net: number }>();
+rowOf(orders.aggregate([...(flag ? [{ $match: { text } }] : []), { $count: "n" }])).is<{
+  n: number;
+}>();
+rowOf(orders.aggregate([{ $count: "n" }, ...(flag ? [{ $skip: 1 }] : [])])).is<{ n: number }>();
+rowOf(orders.aggregate([...(flag ? [{ $unset: "at" }] : []), { $limit: 1 }])).is<DocumentObject>();
+rowOf(orders.aggregate([...(parsed as (typeof parsed)[]), { $limit: 1 }])).is<DocumentObject>();
+// @ts-expect-error -- Did you mean '"$cents"'
+orders.aggregate([...(flag ? [{ $limit: 5 }] : []), { $group: { _id: "$cent" } }]);
+
+// A forgotten $
+orders.aggregate([{ $group: { _id: "all", n: { $sum: text }, kind: { $first: "order" } } }]);
+orders.aggregate([{ $unwind: text }, { $group: { _id: text } }]);
+db.collection("notes").aggregate([{ $group: { _id: "all" } }]);
+// @ts-expect-error -- Did you mean '"$cents"'
+orders.aggregate([{ $group: { _id: null, n: { $sum: "cents" } } }]);
+// @ts-expect-error -- Did you mean '"$cents"'
+orders.aggregate([{ $group: { _id: null, n: { $max: "cents" } } }]);
+// @ts-expect-error -- Did you mean '"$lines.price"'
+orders.aggregate([{ $set: { mean: { $avg: "lines.price" } } }]);
+// @ts-expect-error -- Did you mean '"$customerId"'
+orders.aggregate([{ $group: { _id: "customerId" } }]);
+// @ts-expect-error -- Did you mean '"$lines"'
+orders.aggregate([{ $unwind: "lines" }]);
+// @ts-expect-error -- Did you mean '"$lines"'
+orders.aggregate([{ $unwind: { path: "lines", includeArrayIndex: "at" } }]);
+
 // Upserts
 const change = { $inc: { cents: 1 } };
 const upserted = await orders.findOneAndUpdate({}, change, {

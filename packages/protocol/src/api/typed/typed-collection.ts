@@ -237,7 +237,7 @@ interface UpdateOperators<Table> {
   readonly $setOnInsert?: Values<Table>;
   readonly $min?: Values<Table>;
   readonly $max?: Values<Table>;
-  readonly $unset?: { readonly [At in keyof Table]?: "" | 1 | true };
+  readonly $unset?: { readonly [At in keyof Table]?: "" | 1 | true } & AnnotatedUnset;
   readonly $rename?: Readonly<Record<string, keyof Table>>;
   readonly $inc?: Where<Table, Numeric, Numeric>;
   readonly $mul?: Where<Table, Numeric, Numeric>;
@@ -269,16 +269,23 @@ export type Update<T> = UpdateOperators<Fields<T, UpdateStep>> | readonly object
 
 /**
  * An `Update` whose `$unset` refuses required fields. It is a separate type because `Update` was
- * released without that check.
+ * released without that check. It accepts a value of the type `Update`, whose fields are not known.
  */
 export type StrictUpdate<T> = StrictOperators<T, Fields<T, UpdateStep>> | readonly object[];
 
 interface StrictOperators<T, Table> extends Omit<UpdateOperators<Table>, "$unset"> {
-  readonly $unset?: {
-    readonly [At in keyof Table]?: IsRequired<T, At> extends true
-      ? Mistake<`the field ${At & string} is required`>
-      : "" | 1 | true;
-  };
+  readonly $unset?:
+    | {
+        readonly [At in keyof Table]?: IsRequired<T, At> extends true
+          ? Mistake<`the field ${At & string} is required`>
+          : "" | 1 | true;
+      }
+    | AnnotatedUnset;
+}
+
+/** Only the `$unset` of an `Update` fits this: the compiler wants a common member if all are optional. */
+interface AnnotatedUnset {
+  readonly "~update"?: unknown;
 }
 
 /** Whether every alternative of a type demands the last name of a path. A path through an array counts as optional. */

@@ -295,7 +295,8 @@ export interface DefinedQueue<Data, Input, Tx>
     QueueWriter<Input>,
     Pick<Queue<Input>, "schedule"> {}
 
-type QueueName<App extends DatabaseDefinition> = keyof NonNullable<App["queues"]> & string;
+/** The compiler's errors show the result of a conditional type, where they would show the name of another alias. */
+type QueueName<App extends DatabaseDefinition> = Extract<keyof NonNullable<App["queues"]>, string>;
 
 /**
  * The input and output types of a job's data. They come from the queue's schema, or from the call's

@@ -284,11 +284,29 @@ export type CheckedExpression<Scope, E> = unknown extends E
           : {
               readonly [Name in keyof E]: Name extends "$literal"
                 ? unknown
-                : CheckedExpression<
-                    Name extends "in" | "cond" ? InnerScope<Scope, E> : Scope,
-                    E[Name]
-                  >;
+                : Name extends "$sum" | "$avg"
+                  ? CheckedReference<Scope, E[Name]>
+                  : CheckedExpression<
+                      Name extends "in" | "cond" ? InnerScope<Scope, E> : Scope,
+                      E[Name]
+                    >;
             };
+
+/** As `CheckedExpression`, where a constant string makes no sense, and so is a path that lacks its `$`. */
+export type CheckedReference<Scope, E> = E extends string
+  ? string extends E
+    ? E
+    : E extends `$${string}`
+      ? CheckedExpression<Scope, E>
+      : `$${ExpressionPath<Scope["CURRENT" & keyof Scope]>}`
+  : CheckedExpression<Scope, E>;
+
+/** Includes `true` for a string that is the path of a declared field. */
+type NamesField<D, E> = E extends string
+  ? string extends E | keyof D
+    ? never
+    : HasPath<D, E>
+  : never;
 
 /** The scope of the argument `in` or `cond` of an operator that binds variables. */
 type InnerScope<Scope, A> = A extends { readonly input: unknown }
@@ -314,7 +332,10 @@ export type HasPath<V, At> = unknown extends V
             ? never
             : true;
 
-/** As `CheckedExpression`. It also refuses a sum or average of a field that is never a number, which would be 0 or null. */
+/**
+ * As `CheckedExpression`, for a member of `$group`. It also refuses a field's name without its `$`,
+ * and a sum or average of a field that is never a number, which would be 0 or null.
+ */
 export type CheckedAccumulator<Scope, E> = E extends
   | { readonly $sum: `$${infer At}` }
   | { readonly $avg: `$${infer At}` }
@@ -325,4 +346,11 @@ export type CheckedAccumulator<Scope, E> = E extends
         : CheckedExpression<Scope, E>
       : E
     : never
-  : CheckedExpression<Scope, E>;
+  : true extends NamesField<
+        Scope["CURRENT" & keyof Scope],
+        E extends string ? E : E[keyof E & keyof Accumulators<unknown, unknown, unknown>]
+      >
+    ? E extends string
+      ? CheckedReference<Scope, E>
+      : { readonly [Name in keyof E]: CheckedReference<Scope, E[Name]> }
+    : CheckedExpression<Scope, E>;

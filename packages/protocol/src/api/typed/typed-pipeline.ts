@@ -26,6 +26,7 @@ import type {
   CheckedAccumulator,
   CheckedExpression,
   CheckedPath,
+  CheckedReference,
   HasPath,
   IsOpaque,
   Member,
@@ -51,7 +52,25 @@ export type CheckedPipeline<
         [...Done, TypedStage<Collections, D, First>],
         LeftAfter<First, Left>
       >
-    : readonly [...Done, ...AnyStage[]];
+    : Stages extends readonly []
+      ? number extends Done["length"]
+        ? Readonly<Done>
+        : readonly [...Done, ...AnyStage[]]
+      : AfterSpread<Stages> extends infer Rest extends unknown[]
+        ? CheckedPipeline<Collections, D, Rest, [...Done, ...AnyStage[]], Left>
+        : readonly [...Done, ...AnyStage[]];
+
+/** The stages after a leading spread, or `unknown` if one of its stages may change the type of the documents. */
+type AfterSpread<Stages, Rest extends unknown[] = []> = Stages extends readonly [
+  ...infer Others,
+  infer Last,
+]
+  ? AfterSpread<Others, [Last, ...Rest]>
+  : Stages extends readonly (infer Each extends OneOf<KeepingName>)[]
+    ? unknown extends Each
+      ? unknown
+      : Rest
+    : unknown;
 
 /**
  * One character for each stage that changes the type of the documents and is still followed. Each
@@ -114,7 +133,9 @@ type Output<Collections, D, Stages, Left = Budget> = unknown extends D
     ? Output<Collections, After<Collections, D, First, Left>, Rest, LeftAfter<First, Left>>
     : Stages extends readonly []
       ? D
-      : unknown;
+      : AfterSpread<Stages> extends infer Rest extends unknown[]
+        ? Output<Collections, D, Rest, Left>
+        : unknown;
 
 /** The type of the documents after one stage, or `unknown`. */
 type After<Collections, D, Stage, Left> = unknown extends Stage
@@ -339,8 +360,14 @@ interface Operands<in out Collections, in out D, in out A> {
   $unset: CheckedField<D, A> | readonly CheckedField<D, Listed<A>>[];
   $replaceWith: CheckedExpression<ScopeOf<D>, A>;
   $replaceRoot: CheckedExpression<ScopeOf<D>, A>;
-  $sortByCount: CheckedExpression<ScopeOf<D>, A>;
-  $unwind: CheckedExpression<ScopeOf<D>, A>;
+  $sortByCount: CheckedReference<ScopeOf<D>, A>;
+  $unwind: A extends string
+    ? CheckedReference<ScopeOf<D>, A>
+    : {
+        readonly [Name in keyof A]: Name extends "path"
+          ? CheckedReference<ScopeOf<D>, A[Name]>
+          : A[Name];
+      };
   $group: { readonly [Name in keyof A]: CheckedAccumulator<ScopeOf<D>, A[Name]> };
   $lookup: IsOpaque<A> extends true ? unknown : CheckedLookup<Collections, D, A>;
   $graphLookup: { readonly [Name in keyof A]: CheckedSource<Collections, A[Name], Name> };
