@@ -32,6 +32,8 @@ interface Store {
   close(): Promise<void>;
 }
 
+type Kind = "embedded" | "server";
+
 const OPEN = {
   embedded: inNewFolder<Store>(async (folder) => {
     const database = await open(folder);
@@ -45,7 +47,7 @@ const OPEN = {
 };
 
 /** The time of a page of 50 orders with their customers, divided by that of the page alone. */
-export function relatedPages(kind: keyof typeof OPEN): Contender {
+export function relatedPages(kind: Kind): Contender {
   let store: Store;
   let orderCount = 0;
   const pages = (context: RunContext, customer: boolean): Promise<Sample> => {
