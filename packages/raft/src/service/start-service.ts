@@ -60,7 +60,7 @@ export async function startService<Command, Result>(
       admin,
     });
     await replayCommitted(environment.clock, node, log);
-    return service as Service<Command, Result>;
+    return service;
   });
 }
 
