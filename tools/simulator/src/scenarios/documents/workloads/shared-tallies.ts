@@ -1,3 +1,4 @@
+import { isKvsError } from "@kvs/env";
 import { type ClusterClient, hadNoEffect } from "../../cluster/cluster-client.ts";
 import { type Workload } from "../../cluster/workload.ts";
 import { type Documents, collectionOf, drawTransaction } from "./collections.ts";
@@ -53,8 +54,10 @@ export class SharedTallies implements Workload {
         : await database.transaction((tx) => write(collectionOf(tx, TALLIES)), options);
       Object.assign(marking, answer);
     } catch (error) {
-      if (hadNoEffect(error)) marking.count = 0;
-      throw error;
+      // An update that found nothing, and whose response was lost, may find a document when it is resent.
+      const isOvertaken = name === undefined && isKvsError(error, "WRITE_OVERTAKEN");
+      if (isOvertaken || hadNoEffect(error)) marking.count = 0;
+      if (!isOvertaken) throw error;
     }
   }
 
