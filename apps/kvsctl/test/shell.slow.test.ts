@@ -298,7 +298,7 @@ test("Tab offers methods, collections and sampled fields, and runs none of the t
   const completer = new Completer(connection, evaluator);
   const cases: readonly (readonly [string, readonly string[]])[] = [
     ["db.coll", ["collection", "collections"]],
-    ["await db.kv.get", ["get", "getEntry"]],
+    ["await db.kv.get", ["get", "getEntries", "getEntry", "getMany"]],
     ["db.users.findOneAndR", ["findOneAndReplace"]],
     ["db.users.getI", ["getIndexes"]],
     ["people.find().pre", ["pretty"]],

@@ -138,7 +138,7 @@ const VALIBOT: Case<v.GenericSchema>[] = [
   ["lengths of emoji", v.pipe(v.string(), v.minLength(4)), EMOJI, ["aaa", "😀"]],
   ["unknown", v.unknown(), SCALARS],
   ["undefinedable", v.undefinedable(v.string()), SCALARS],
-  ["undefinedable with a default", v.undefinedable(v.string(), "a"), SCALARS, [undefined, 1]],
+  ["undefinedable with a default", v.undefinedable(v.string(), "a"), SCALARS, [null, 1]],
   ["a union with optional", v.nullable(v.union([v.boolean(), v.optional(v.string())])), SCALARS],
   ["a variant whose options overlap", v.variant("en", [v.object({ en: v.literal("Tea"), de: v.string() }), v.object({ en: v.string() })]), TITLES],
   ["date and bigint", v.union([v.date(), v.bigint()]), SCALARS],
