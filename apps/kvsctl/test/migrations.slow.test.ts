@@ -8,7 +8,7 @@ const { run, url } = servedKvsctl();
 test("migrations shows a failure with its error, and undeclare frees the schema", async () => {
   await using db = await connect(url(), { timeoutMs: 240_000, connectTimeoutMs: 240_000 });
   expect((await run("migration")).stdout).toContain("no definition is declared");
-  await db.createCollection("orders");
+  await db.collection("orders").setSchema({ required: ["total"] });
   const migrations = [
     { name: "first" },
     { name: "totals", run: () => Promise.reject(new Error("no price")) },

@@ -9,7 +9,7 @@ import { type Scenario, type SeedResult } from "../src/scenario.ts";
 const LISTED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   env: [46, 45, 13, 41, 29],
   storage: [19, 20],
-  transactions: [20, 21, 22, 24, 25, 27, 28],
+  transactions: [21, 20, 22, 24, 25, 27, 28],
   raft: [10],
   service: [220, 228, 230, 232, 273],
   cluster: [3],
