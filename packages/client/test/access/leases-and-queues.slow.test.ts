@@ -71,6 +71,7 @@ const PARTS: Record<string, Part> = {
         "find",
         "modify",
         "indexes",
+        "schema",
         "checkSchema",
         "setSchema",
         "changeCollection",
