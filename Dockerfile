@@ -1,13 +1,13 @@
 # The server and kvsctl, for containers: docs/operating/containers.md.
 # Debian rather than Alpine: its perl sets the lock that a copy of the data folder cannot undo (packages/node/src/disk/file-lock.ts).
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /source
 COPY . .
 RUN node tools/toolchain/prepare.mjs
 RUN npm pack --pack-destination /tmp
 RUN npm install --omit=dev --no-audit --no-fund --prefix /opt/kvs /tmp/kvsdb-*.tgz @aws-sdk/client-s3@3
 
-FROM node:24-slim
+FROM node:26-slim
 COPY --from=build /opt/kvs /opt/kvs
 # Named volumes take over owner and mode of these folders.
 RUN mkdir -p /data /logs && chown node:node /data /logs

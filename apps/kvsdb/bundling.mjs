@@ -9,7 +9,7 @@ export const sources = listWorkspaceEntries();
 
 export const bundleOptions = {
   platform: "node",
-  transform: { target: "node22.18", define: { BUNDLED_PACKAGE: JSON.stringify(nameAndVersion()) } },
+  transform: { target: "node26", define: { BUNDLED_PACKAGE: JSON.stringify(nameAndVersion()) } },
   // Modules of our packages do nothing when they are loaded; without this, entries load what they only have types of.
   treeshake: {
     moduleSideEffects: (id, isExternal) => !isExternal && !id.startsWith(join(root, "packages")),

@@ -4,6 +4,11 @@ import { BODY_MARK, asFunction } from "./programs/chunk-loader.cjs";
 
 const LATE_IMPORT = /\bimport\(("\.\/[^"]+")\)/g;
 const LEADING_IMPORTS = /^(?:import .*;\n)*/;
+/** What `chunk-loader.cjs` provides, and its name in a body. The bundler replaces a library's `__dirname` with the second. */
+const IMPORT_META = [
+  ["import.meta.url", "importMetaUrl"],
+  ["import.meta.dirname", "importMetaDirname"],
+];
 
 /**
  * Makes an entry load its chunks through `import-chunk.js`. The plain `import()` stays as the
@@ -47,9 +52,10 @@ export function withPlainBody(code) {
     head.push(`const ${name} = async () => ${call};`);
     return `${name}()`;
   });
-  if (body.includes("import.meta.url")) {
-    head.push("const importMetaUrl = import.meta.url;");
-    body = body.replaceAll("import.meta.url", "importMetaUrl");
+  for (const [member, name] of IMPORT_META) {
+    if (!body.includes(member)) continue;
+    head.push(`const ${name} = ${member};`);
+    body = body.replaceAll(member, name);
   }
   return `${imports}${head.join("\n")}${BODY_MARK}${body}\nexport { ${exported.join(", ")} };\n`;
 }
@@ -68,8 +74,9 @@ export function checkChunk(fileName, code) {
   }
   if (!fileName.startsWith("lazy-")) return;
   for (const name of exported) {
-    const forms = [`function ${name}(`, `var ${name} = class `, `var ${name} = __commonJSMin(`];
-    if (!forms.some((form) => code.includes(`\n${form}`)))
+    const id = RegExp.escape(name);
+    const declared = `^function ${id}\\(|^(?:var|\\S.*,) ${id} = (?:class |__commonJSMin\\()`;
+    if (!new RegExp(declared, "m").test(code))
       throw new Error(`${fileName} must export only functions and classes, but exports ${name}`);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * `node bundle.mjs SOURCE FILE` makes one ES module of a program of this package and all that it imports, for Node.js 22.18.
+ * `node bundle.mjs SOURCE FILE` makes one ES module of a program of this package and all that it imports, for Node.js 26.
  * Other runtimes, and `node.exe` under Wine, can then run it without the workspace's links and without TypeScript.
  */
 import { readFileSync, writeFileSync } from "node:fs";

@@ -14,7 +14,7 @@ class Screen {
   }
 
   get text(): string {
-    const chunk: unknown = this.#stream.read();
+    const chunk: unknown = this.#stream.read(this.#stream.readableLength);
     return Buffer.isBuffer(chunk) ? chunk.toString() : "";
   }
 }

@@ -1,11 +1,11 @@
 "use strict";
 // Loaded before everything else, by versions of Node.js that could not load the rest.
-const FIRST = [22, 18];
+const FIRST_MAJOR = 26;
 
-const [major, minor] = process.versions.node.split(".").map(Number);
-if (major < FIRST[0] || (major === FIRST[0] && minor < FIRST[1])) {
-  const needed = `KVS needs Node.js ${FIRST.join(".")} or newer`;
-  throw asOneLine(`${needed}; this is Node.js ${process.versions.node}`);
+const { node, bun, deno } = process.versions;
+// Bun and Deno name an older Node.js, although they have all that KVS needs.
+if (!bun && !deno && Number.parseInt(node, 10) < FIRST_MAJOR) {
+  throw asOneLine(`KVS needs Node.js ${FIRST_MAJOR} or newer; this is Node.js ${node}`);
 }
 
 /**

@@ -72,7 +72,7 @@ function runChunk(specifier) {
   const name = path.basename(file, ".js");
   const { run, save } = compileScript(asFunction(chunk), url, name);
   if (save !== undefined) saveLater(save);
-  return run(load, loadLazily, url);
+  return run(load, loadLazily, { url, dirname: __dirname });
 }
 
 /** Turns the UTF-8 of a chunk into that of a function, which returns the chunk's exports. */
@@ -83,12 +83,12 @@ function asFunction(chunk) {
     .toString("utf8", 0, bodyStart)
     .replaceAll(/^import (?:(.*) from )?(".*");$/gm, (_line, names, from) => asLoad(names, from))
     .replaceAll("=> import(", "=> $load(")
-    .replace("import.meta.url", "$url");
+    .replaceAll("import.meta.", "$meta.");
   const exported = chunk
     .toString("utf8", bodyEnd + EXPORT_MARK.length)
     .replaceAll(/([\w$]+) as ([\w$]+)/g, "$2: $1");
   return Buffer.concat([
-    Buffer.from(`(function ($load, $loadLazily, $url) { "use strict"; ${imports}`),
+    Buffer.from(`(function ($load, $loadLazily, $meta) { "use strict"; ${imports}`),
     chunk.subarray(bodyStart, bodyEnd),
     Buffer.from(`\nreturn ${exported}\n})`),
   ]);

@@ -5,11 +5,11 @@ import { pathToFileURL } from "node:url";
 
 /** The Node.js of each line that people still have, and the npm that it is tried with. */
 const VERSIONS = [
-  { node: 18, npm: 10, isServed: false },
-  { node: 20, npm: 11, isServed: false },
-  { node: 22, npm: 10, isServed: true },
-  { node: 22, npm: 12, isServed: true },
-  { node: 24, npm: 11, isServed: true },
+  { node: 20, npm: 10, isServed: false },
+  { node: 22, npm: 10, isServed: false },
+  { node: 24, npm: 11, isServed: false },
+  { node: 26, npm: 11, isServed: true },
+  { node: 26, npm: 12, isServed: true },
 ] as const;
 const USES = [
   ["node", "-e", 'require("kvsdb").open(":memory:").then((db) => db.close())'],
@@ -23,7 +23,7 @@ const USES = [
     'require("mongodb-memory-server").MongoMemoryServer.create().then((server) => server.stop())',
   ],
 ];
-const NEEDED = /KVS needs Node\.js 22\.18 or newer; this is Node\.js \d/;
+const NEEDED = /KVS needs Node\.js 26 or newer; this is Node\.js \d/;
 
 /**
  * Installs the package with each npm, also as the test server, and uses it with each Node.js; the registry provides them. It comes from the git

@@ -73,7 +73,7 @@ function startAnewIfNeeded(): void {
   variables[POOL_VARIABLE] ??= POOL_THREADS;
   if (threshold !== undefined) variables["MALLOC_MMAP_THRESHOLD_"] = threshold;
   try {
-    // If the system refuses, Node.js 24 aborts the process, and newer ones throw (nodejs/node#62878). So a child tries it first.
+    // If the system refuses, Node.js 26.0 aborts the process, and newer ones print a warning (nodejs/node#62878). So a child tries it first.
     if (!canStart(execPath, [...flags, "--version", ...parameters], variables)) return;
     process.execve?.(execPath, [process.argv0, ...flags, ...parameters], variables);
   } catch {

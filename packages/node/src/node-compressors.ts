@@ -8,8 +8,8 @@
  *                            16 KiB, else one frame of RFC 8878
  *
  * The reader knows which stream it is from the length of the plain text, which it is given. The
- * length under the checksum exposes a stream that was cut or lengthened: Node 22 takes a cut zstd
- * frame for a whole one, and no version minds bytes after the end of a DEFLATE stream.
+ * length under the checksum exposes a stream that was cut or lengthened: Node.js ignores bytes after the
+ * end of a DEFLATE stream.
  *
  * `fast` has two algorithms because a call of zstd has twice the fixed cost of DEFLATE: 4 KB take 31 µs against 16, but 100 KB
  * take 163 µs against 442. LZ4 and Snappy in JavaScript were hardly faster at 4 KB, and wrote half as many bytes again. Stored

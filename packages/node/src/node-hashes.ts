@@ -1,5 +1,5 @@
 import { type Hashes, Mutex } from "@kvs/env";
-import { createHash, createHmac, createSecretKey, pbkdf2, timingSafeEqual } from "node:crypto";
+import { createHash, createHmac, pbkdf2, timingSafeEqual } from "node:crypto";
 import { promisify } from "node:util";
 
 const HASH_BYTES = 32;
@@ -15,8 +15,7 @@ export function createNodeHashes(): Hashes {
       return new Uint8Array(hash.digest());
     },
     hmacSha256(key, ...parts) {
-      // Node.js 24 tells bytes from a key object by throwing and catching two errors, which takes longer than the hash.
-      const hmac = createHmac("sha256", createSecretKey(key));
+      const hmac = createHmac("sha256", key);
       for (const part of parts) hmac.update(part);
       return new Uint8Array(hmac.digest());
     },

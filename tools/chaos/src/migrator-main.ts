@@ -33,4 +33,4 @@ await migrate(database, { collections: { orders }, migrations: [count] }, { ttlM
 const last = await database.collection("orders").findOne({}, { sort: { _id: -1 } });
 if (!("runs" in last!)) throw new Error("migrate has returned before the end of the walk");
 await database.close();
-process.disconnect();
+process.disconnect?.();

@@ -36,4 +36,4 @@ process.on("message", (message: "go on" | "close") => {
 });
 await worker.closed;
 await database.close();
-process.disconnect();
+process.disconnect?.();

@@ -8,7 +8,7 @@ import { type Image } from "../src/container.ts";
 import { run } from "../src/run.ts";
 import { ROOT } from "./kubernetes.ts";
 
-/** `node:24-slim`. */
+/** `node:26-slim`. */
 export const NODE_IMAGE: Image = {
   mounts: { "/usr/local/bin/node": process.execPath },
   variables: { PATH: "/usr/local/bin:/usr/bin" },

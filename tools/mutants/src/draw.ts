@@ -64,7 +64,7 @@ export async function drawChanges(
 async function listMutations(name: string, content: string): Promise<Mutation[]> {
   const { mutants } = await new Instrumenter(SILENT as never).instrument(
     [{ name, content, mutate: true }],
-    { plugins: null, excludedMutations: EXCLUDED, ignorers: [] },
+    { plugins: null, legacyDecorators: false, excludedMutations: EXCLUDED, ignorers: [] },
   );
   // The instrumenter lists the excluded ones, too.
   return mutants.filter(({ status }) => status !== "Ignored");

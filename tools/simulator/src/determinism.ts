@@ -8,7 +8,7 @@ import { scenarios } from "./registry.ts";
 import { type Summary } from "./tally.ts";
 
 /** The npm package `node` at this version is the other engine. */
-const OTHER_NODE = "node@22.23.3";
+const OTHER_NODE = "node@26.0.0";
 const SEEDS = 20;
 
 const program = join(import.meta.dirname, "main.ts");

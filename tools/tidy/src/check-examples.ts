@@ -28,7 +28,7 @@ export function checkExamples(tree: SourceTree): Finding[] {
       report("name", `${TEST_FILE} does not run it`);
     const { dependencies, devDependencies } = JSON.parse(text) as Manifest;
     for (const [name, range] of Object.entries({ ...dependencies, ...devDependencies })) {
-      const version = catalog.get(name);
+      const version = catalog.get(`@kvs/examples>${name}`) ?? catalog.get(name);
       if (version === undefined) report(name, `"${name}" is no library of the catalog`);
       else if (range !== `^${version}`)
         report(name, `"${name}" must be "^${version}", not "${range}"`);

@@ -8,7 +8,7 @@ const LICENSE = "Apache-2.0";
 const WORKSPACE_FILE = "pnpm-workspace.yaml";
 const BUNDLER = "rolldown";
 /** The first Node.js that runs TypeScript sources without a flag. */
-const NODE_RANGE = ">=22.18";
+const NODE_RANGE = ">=26";
 const PUBLISHED_FILES = ["dist", "src", "README.md", "CHANGELOG.md"];
 const PACKAGE_FILES = ["README.md", "tsconfig.json", "tsconfig.build.json"];
 const PACKAGE_SCRIPTS = ["build"];
@@ -193,11 +193,11 @@ function listBundled(projects: readonly Project[]): string[] {
   return [...new Set(names)].filter((name) => !name.startsWith("@kvs/"));
 }
 
-/** The versions that `catalog:` stands for. */
+/** The versions that `catalog:` stands for, and the overrides that follow them, as "PROJECT>LIBRARY". */
 export function readCatalog(tree: SourceTree): Map<string, string> {
   const text = tree.has(WORKSPACE_FILE) ? tree.read(WORKSPACE_FILE) : "";
   const [, catalog = ""] = text.split(/^catalog:$/m);
-  const lines = catalog.matchAll(/^ {2}"?([^":]+)"?: (\S+)$/gm);
+  const lines = catalog.matchAll(/^ {2}"?([^":\n]+)"?: (\S+)$/gm);
   return new Map(Array.from(lines, ([, name, version]) => [name!, version!]));
 }
 

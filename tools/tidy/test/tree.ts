@@ -30,7 +30,7 @@ export function manifestOf(name: string, changes: Readonly<Record<string, unknow
       types: "tsc -p . && tsc -p test",
       test: `vitest run --root ../.. packages/${name}/`,
     },
-    engines: { node: ">=22.18" },
+    engines: { node: ">=26" },
     ...changes,
   };
   return JSON.stringify(manifest, undefined, 2);

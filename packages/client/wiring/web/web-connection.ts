@@ -40,7 +40,7 @@ export function connectWebSocket(
       reject(new KvsError("NET_TIMEOUT", message, { outcome: "none", retryable: true }));
       socket.close();
     });
-    // Node.js 22 sends no `close` after the `error` of an attempt. Once the socket has opened, the rejection does nothing.
+    // Not every runtime sends `close` after the `error` of an attempt. Once the socket has opened, the rejection does nothing.
     for (const type of ["error", "close"]) {
       socket.addEventListener(type, (event) => {
         timer.cancel();

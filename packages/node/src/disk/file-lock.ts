@@ -123,7 +123,7 @@ export async function lockFile(path: string): Promise<HeldLock> {
 /** Takes SQLite's lock for writers. */
 async function lockBytes(path: string): Promise<DatabaseSync> {
   // Loaded late: programs that lock nothing need no SQLite.
-  const sqlite = withoutSqliteWarning(() => process.getBuiltinModule("node:sqlite"));
+  const sqlite = process.getBuiltinModule("node:sqlite");
   if (sqlite === undefined) throw noSqliteError(path);
   let database: DatabaseSync | undefined;
   try {
@@ -135,28 +135,6 @@ async function lockBytes(path: string): Promise<DatabaseSync> {
   } catch (error) {
     database?.close();
     throw await lockError(error, path);
-  }
-}
-
-const SQLITE_WARNING = "SQLite is an experimental feature and might change at any time";
-
-/**
- * Node.js 22 warns while it loads SQLite, which the user never asked for. A listener for "warning" cannot keep that from being
- * printed, so `process.emitWarning` is replaced. The load is synchronous, so no code of the program meets the replacement.
- * Node warns only once: a program that loads SQLite itself later on gets no warning either.
- *
- * Source: lib/sqlite.js of Node.js, and `emitExperimentalWarning` in lib/internal/util.js.
- */
-function withoutSqliteWarning<T>(load: () => T): T {
-  const emit = Reflect.get(process, "emitWarning");
-  // An assignment would throw where the program has made the property read-only.
-  Reflect.set(process, "emitWarning", (...warning: unknown[]) => {
-    if (warning[0] !== SQLITE_WARNING) Reflect.apply(emit, process, warning);
-  });
-  try {
-    return load();
-  } finally {
-    Reflect.set(process, "emitWarning", emit);
   }
 }
 
@@ -448,7 +426,7 @@ export function lockedError(path: string, owner: number | undefined): KvsError<"
 function noSqliteError(path: string): KvsError<"DISK_IO"> {
   const message =
     `this runtime has no node:sqlite, which KVS needs to lock "${path}"; ` +
-    "use Node.js 22.18, Bun 1.5 or Deno 2.8, or a newer version";
+    "use Node.js 26, Bun 1.5 or Deno 2.8, or a newer version";
   return new KvsError("DISK_IO", message, { outcome: "none", details: { path } });
 }
 

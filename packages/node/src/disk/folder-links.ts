@@ -40,7 +40,7 @@ function hasNarrowRights(): boolean {
   const { permission } = process as Partial<typeof process>;
   return ["read", "write"].some((name) =>
     deno === undefined
-      ? permission?.has(`fs.${name}`, resolve("/")) === false // without a path, Node.js 22 answers for the current directory
+      ? permission?.has(`fs.${name}`, resolve("/")) === false
       : deno.permissions.querySync({ name }).state !== "granted",
   );
 }

@@ -35,28 +35,7 @@ test.runIf(process.platform !== "darwin")(
   },
 );
 
-test.runIf(process.platform !== "darwin")(
-  "the warning of Node.js 22 about SQLite is left out, and no other",
-  async () => {
-    const path = join(await tempFolder(), "lock");
-    const ofSqlite = "SQLite is an experimental feature and might change at any time";
-    const sqlite = process.getBuiltinModule("node:sqlite");
-    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-    vi.spyOn(process, "getBuiltinModule").mockImplementation(() => {
-      process.emitWarning(ofSqlite, "ExperimentalWarning");
-      process.emitWarning("another", "ExperimentalWarning");
-      return sqlite;
-    });
-    onTestFinished(() => void vi.restoreAllMocks());
-
-    await (await lockFile(path)).release();
-
-    expect(warn.mock.calls).toEqual([["another", "ExperimentalWarning"]]);
-    expect(Reflect.get(process, "emitWarning")).toBe(warn);
-  },
-);
-
-test("importing the package does not load SQLite, at which Node.js 22 would warn", () => {
+test("importing the package does not load SQLite", () => {
   const script = `await import(${JSON.stringify(new URL("../../src/index.ts", import.meta.url))});
     const isLoaded = () => process.moduleLoadList.includes("NativeModule sqlite");
     const before = isLoaded();

@@ -293,7 +293,8 @@ describe("a damaged page", () => {
       await world.node(leader).transferLeadership(odd);
       await world.leader(leader);
 
-      await Promise.allSettled([(await world.app(odd)).kv.put("m", "new")]);
+      const writer = await world.app(odd);
+      await Promise.allSettled([writer.kv.put("m", "new")]);
 
       expect(await (await world.app(await world.leader(odd))).kv.get("m")).toBe("new");
       await world.node(odd).close();
@@ -304,7 +305,8 @@ describe("a damaged page", () => {
     const run = withNodes({ names: ["n1"] }, async (world) => {
       await fill((await world.app(await world.leader())).kv);
       await rotAndRestart(world, "n1");
-      await Promise.allSettled([(await world.app("n1")).kv.put("m", "new")]);
+      const writer = await world.app("n1");
+      await Promise.allSettled([writer.kv.put("m", "new")]);
       await world.sleep(100);
     });
 

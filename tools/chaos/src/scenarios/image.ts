@@ -153,7 +153,7 @@ function copy(stage: Stage, rest: string, stages: ReadonlyMap<string, Stage>): v
   }
 }
 
-/** The system below: what `node:24-slim` has, as far as the steps need it. */
+/** The system below: what `node:26-slim` has, as far as the steps need it. */
 function makeBase(sandbox: Sandbox): string {
   const base = sandbox.makeFolder("base");
   // --foreign unpacks the packages and runs none of their scripts, which take most of the time. So the users are made here.

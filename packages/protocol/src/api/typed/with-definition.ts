@@ -295,8 +295,7 @@ function overlay<T extends object>(plain: T, members: NoInfer<Partial<T>>): T {
       if (Object.hasOwn(members, name)) return members[name as keyof T];
       const value: unknown = plain[name as keyof T];
       if (typeof value !== "function" || name === "constructor") return value;
-      // `await using` in Node.js 24 refuses a function that `bind` has made.
-      return (...given: unknown[]): unknown => value.apply(plain, given);
+      return value.bind(plain);
     },
   });
 }

@@ -244,8 +244,8 @@ export class CompiledRegex {
     const engine = this.#expression.re2() as Engine;
     if (engine.prefixComplete) return this.#expression.test(text);
     const literals: Literals = {
-      hasString: ({ str }) => text.includes(str),
-      hasAnyString: () => true,
+      indexOfString: ({ str }) => text.indexOf(str),
+      indexOfAnyString: () => 0,
     };
     if (engine.prefilter?.eval(literals, 0) === false) return false;
     const search = new SlicedSearch(engine, text);
@@ -321,8 +321,8 @@ interface Engine {
 }
 
 interface Literals {
-  hasString(literal: { readonly str: string }): boolean;
-  hasAnyString(): boolean;
+  indexOfString(literal: { readonly str: string }): number;
+  indexOfAnyString(): number;
 }
 
 interface State {
