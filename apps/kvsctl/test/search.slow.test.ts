@@ -122,7 +122,7 @@ test.for([
 
     await printHits(new Output(false, stream as never), [hit], 10);
 
-    const text = String(stream.read());
+    const text = String(stream.read(stream.readableLength));
     // oxlint-disable-next-line no-control-regex -- These are kvsctl's own colours.
     const plain = text.replaceAll(/\u001B\[[\d;]+m|\*/g, "");
     expect(text).toContain(found);

@@ -93,7 +93,7 @@ export class TlsPort {
   }
 
   #sort(socket: Socket, before?: Buffer): void {
-    const read = socket.read() as Buffer | null;
+    const read = socket.read(socket.readableLength) as Buffer | null;
     if (read === null) return void socket.destroy();
     const first = before === undefined ? read : Buffer.concat([before, read]);
     const isInDoubt = first[0] === HANDSHAKE_RECORD && this.#acceptsPlain;
