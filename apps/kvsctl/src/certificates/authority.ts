@@ -79,7 +79,7 @@ export async function issue(authority: KeyPair, holder: Holder): Promise<KeyPair
         usages.map((usage) => x509.ExtendedKeyUsage[`${usage}Auth`]),
       ),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
+      await keyIdentifierOf(issuer),
       ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
     ],
   });
@@ -100,7 +100,7 @@ export async function makeRevocationList(
     nextUpdate: issuer.notAfter,
     signingKey: signingKeyOf(authority),
     signingAlgorithm: ALGORITHM,
-    extensions: [await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey)],
+    extensions: [await keyIdentifierOf(issuer)],
     // Without a reason the library writes an empty list of extensions, which RFC 5280 forbids.
     entries: [...revoked].map(([serialNumber, revocationDate]) => ({
       serialNumber,
@@ -119,9 +119,15 @@ export function readRevocations(text: string): Revocations {
   return new Map(entries.map((each) => [each.serialNumber.toUpperCase(), each.revocationDate]));
 }
 
-/** Not by `toLegacyObject` of Node.js 24.21: called before `node:tls` is loaded, it leaves that module incomplete. */
 export function commonNameIn(certificate: string): string {
   return new x509.X509Certificate(certificate).subjectName.getField("CN").join();
+}
+
+/** An authority may have derived its identifier in any way, and RFC 5280, 4.2.1.2, demands its own value. */
+async function keyIdentifierOf(issuer: x509.X509Certificate): Promise<x509.Extension> {
+  const own = issuer.getExtension(x509.SubjectKeyIdentifierExtension);
+  if (own !== null) return new x509.AuthorityKeyIdentifierExtension(own.keyId);
+  return x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey);
 }
 
 function makeKeys(): Promise<webcrypto.CryptoKeyPair> {
