@@ -25,7 +25,7 @@ import {
 import { CLUSTER_DATABASE, CopyOnWriteDisk } from "@kvs/server/backup/internal";
 import { type Store, type StoreOptions, listKeys } from "@kvs/txn/internal";
 import { encryptionOf, keysOf } from "./commands/encryption.ts";
-import { describeUse, requireData } from "./commands/stopped-data.ts";
+import { describeUse, refuseRootInOthersFolder, requireData } from "./commands/stopped-data.ts";
 import { type Guard, guardedDatabase } from "./guarded-database.ts";
 import { CommandFailure, type FolderFlags, callersPath } from "./invocation.ts";
 import { joinShared } from "./shared-data.ts";
@@ -110,6 +110,7 @@ async function inspectFolder(
     const otherWay = isAbsent && isWritable ? ", or create it to start a new database" : "";
     throw new CommandFailure(`${problem}; specify the data directory with --data-dir${otherWay}`);
   }
+  if (isWritable) refuseRootInOthersFolder(flags);
   const node = await findStoppedNode(environment, path);
   const keys = encryptionOf(flags);
   if (isWritable && (await environment.disk.list(path)).length === 0)

@@ -1,4 +1,4 @@
-import { createReadStream, mkdtempSync, rmSync } from "node:fs";
+import { chownSync, createReadStream, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNodeEnvironment } from "@kvs/node";
@@ -34,3 +34,29 @@ test("copy leaves a server's folder of an earlier release as it is, and its copy
   await using store = await Store.open(environment, { path });
   expect(store.format).toBe(1);
 });
+
+// Only root can give a folder to another user.
+test.skipIf(process.getuid?.() !== 0)(
+  "root may copy another user's folder, but not write to it",
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), "kvsctl-copy-"));
+    const kvsctl = new WarmKvsctl();
+    onTestFinished(async () => {
+      await kvsctl.stop();
+      rmSync(folder, { recursive: true, force: true });
+    });
+    const run = (line: string) =>
+      kvsctl.run([...line.split(" "), "--data-dir", "data"], { cwd: folder });
+    mkdirSync(join(folder, "data"));
+    await run("put greeting hello");
+    chownSync(join(folder, "data"), 65_534, 65_534);
+    const before = contentsOf(join(folder, "data"));
+
+    const copied = await run("copy data.copy");
+    const refused = [await run("put greeting bye"), await run("recover"), await run("check")];
+
+    expect(copied.exitCode, copied.stderr).toBe(0);
+    for (const { stderr } of refused) expect(stderr).toContain("sudo -u '#65534' kvsctl");
+    expect(contentsOf(join(folder, "data"))).toEqual(before);
+  },
+);

@@ -5,7 +5,12 @@ import { findStoppedNode, rotateLogKeys } from "@kvs/server/internal";
 import { Store, listKeys } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
 import { KEY_FLAGS, type OfflineFlags, logKeysOf, providerOf } from "./encryption.ts";
-import { type StoppedData, requireData, stoppedData } from "./stopped-data.ts";
+import {
+  type StoppedData,
+  requireData,
+  refuseRootInOthersFolder,
+  stoppedData,
+} from "./stopped-data.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
 
@@ -80,6 +85,7 @@ async function withKeys(
   }
   const environment = createNodeEnvironment();
   const data = await stoppedData(environment, flags);
+  refuseRootInOthersFolder(flags);
   const options = { ...data.store, memoryBytes: MEMORY_BYTES, encryption: { provider } };
   const store = await Store.open(environment, options);
   try {

@@ -2,7 +2,7 @@ import { createNodeEnvironment } from "@kvs/node";
 import { type ClusterRecovery, recoverCluster } from "@kvs/server/internal";
 import { type Invocation, callersPath } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
-import { stoppedData } from "./stopped-data.ts";
+import { refuseRootInOthersFolder, stoppedData } from "./stopped-data.ts";
 
 /** Flags of `cluster recover`. */
 export interface ClusterRecoverFlags extends OfflineFlags {
@@ -16,6 +16,7 @@ export async function recoverFromLoss(
 ): Promise<void> {
   const environment = createNodeEnvironment();
   await stoppedData(environment, flags);
+  refuseRootInOthersFolder(flags);
   const isDone = flags.acceptLoss === true;
   const found = await recoverCluster(environment, {
     path: callersPath(flags.dataDir),

@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { type Environment, type KvsError, isKvsError } from "@kvs/env";
 import { type StoppedNode, findStoppedNode } from "@kvs/server/internal";
 import { storePaths } from "@kvs/txn/internal";
@@ -27,6 +28,17 @@ export async function stoppedData(
     throw new CommandFailure(message, { cause: error });
   }
   return { ...node, path };
+}
+
+/** Call this before a write. Files that root adds to another user's folder would keep that user's server from starting. */
+export function refuseRootInOthersFolder({ dataDir }: OfflineFlags): void {
+  if (process.geteuid?.() !== 0) return;
+  const { uid } = statSync(callersPath(dataDir));
+  if (uid === 0) return;
+  throw new CommandFailure(
+    `${dataDir} belongs to user ${uid}, who could not open the files that root adds to it; ` +
+      `run this command as that user: sudo -u '#${uid}' kvsctl …`,
+  );
 }
 
 /** Says who has locked a folder, with the process id where the system reveals it. */
