@@ -55,7 +55,8 @@ const OTHER_VARIABLES = new Set([
  * @throws {KvsError} `CONFIG_INVALID`, with every mistake on a line of its own: where it is, which
  *   setting, what it has to be.
  */
-export function loadConfig(sources: ConfigSources): ServerConfig {
+export function loadConfig(given: ConfigSources): ServerConfig {
+  const sources = { ...given, variables: withoutServiceLinks(given.variables) };
   const mistakes: string[] = [];
   const inFile = sources.file === undefined ? new Map() : readFile(sources.file, mistakes);
   checkVariables(sources.variables, keyVariables(sources, inFile), mistakes);
@@ -87,6 +88,19 @@ export function loadConfig(sources: ConfigSources): ServerConfig {
   mistakes.push(...contradictions(config));
   if (mistakes.length > 0) throw invalid(mistakes);
   return config;
+}
+
+/**
+ * For each Service in a pod's namespace, Kubernetes sets NAME_SERVICE_HOST, NAME_SERVICE_PORT…, NAME_PORT=tcp://… and
+ * NAME_PORT_5000_TCP…. With a Service named `kvs` or `kvs-mongodb`, these look like settings.
+ */
+function withoutServiceLinks(variables: ConfigSources["variables"]): ConfigSources["variables"] {
+  return Object.fromEntries(Object.entries(variables).filter((entry) => !isServiceLink(...entry)));
+}
+
+function isServiceLink(name: string, value = ""): boolean {
+  if (name.endsWith("_PORT") && /^(?:tcp|udp|sctp):\/\//.test(value)) return true;
+  return /_SERVICE_(?:HOST$|PORT(?:_|$))|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_|$)/.test(name);
 }
 
 /** A node with a region may be far from the others, and waits longer for its leader. */

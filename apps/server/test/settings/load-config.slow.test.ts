@@ -249,6 +249,21 @@ test.each(NAMES)("a bad %s is refused, with its name and its line", (name) => {
   );
 });
 
+test("the variables that Kubernetes sets for a Service are no settings", () => {
+  const links = ["KVS", "KVS_MONGODB", "KVS_SHOP"].flatMap((service) => [
+    [`${service}_SERVICE_HOST`, "10.0.0.11"],
+    [`${service}_SERVICE_PORT`, "6000"],
+    [`${service}_SERVICE_PORT_CLIENTS`, "6000"],
+    [`${service}_PORT`, "tcp://10.0.0.11:6000"],
+    [`${service}_PORT_6000_TCP`, "tcp://10.0.0.11:6000"],
+    [`${service}_PORT_6000_TCP_PORT`, "6000"],
+  ]);
+  const variables = Object.fromEntries(links);
+
+  expect(loadConfig({ variables, flags: {} })).toEqual(loadConfig(NOTHING));
+  expect(loadConfig({ variables: { ...variables, KVS_PORT: "7000" }, flags: {} }).port).toBe(7000);
+});
+
 test("master keys are in one place, and their variable is no unknown setting", () => {
   const twice = { keyFile: "keys", keyVariable: "KVS_SECRETS" };
   expect(mistakeOf({ ...NOTHING, flags: twice })).toContain("set only one source of master keys");
