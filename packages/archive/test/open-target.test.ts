@@ -71,10 +71,9 @@ test("missing credentials of AWS are named as the cause, without the SDK's words
   expect(String(error)).toMatch(/^(?!.*HIDDEN).*the SDK found none/);
 });
 
-test("credentials of AWS that are renewed in their file are used after a refusal", async () => {
+test("credentials of AWS that are renewed in their file are used before a request fails", async () => {
   const folder = await installed("@aws-sdk/client-s3");
   const store = openTarget(`s3://shop?sdk_dir=${folder}`);
-  await expect(store.create("a", Uint8Array.of(1))).rejects.toThrow("TARGET_DENIED");
 
   const sdk = createRequire(join(folder, "package.json"))("@aws-sdk/client-s3") as { file: object };
   sdk.file = { keys: "renewed" };

@@ -64,8 +64,7 @@ export class S3Service implements Service {
   readonly #target: CloudTarget;
   readonly #sdk: Sdk;
   #client: Client;
-  /** Whether the client has been refused, and when its successor may be made. */
-  #isRefused = false;
+  /** When the client's successor may be made. */
   #renewableAtMs = 0;
 
   constructor(target: CloudTarget) {
@@ -82,12 +81,12 @@ export class S3Service implements Service {
     const command = new this.#sdk.PutObjectCommand(input);
     command.middlewareStack.add(withPayloadHash(sha256), { step: "build" });
     command.middlewareStack.add(closingAfterRefusal, { step: "deserialize", priority: "low" });
-    await this.#currentClient().send(command, { abortSignal });
+    await this.#send(command, abortSignal);
   }
 
   async *get(name: string, abortSignal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
     const command = new this.#sdk.GetObjectCommand(this.#placeOf(name));
-    const { Body } = await this.#currentClient().send(command, { abortSignal });
+    const { Body } = await this.#send(command, abortSignal);
     yield* chunksOf(Body, abortSignal);
   }
 
@@ -111,7 +110,7 @@ export class S3Service implements Service {
         Contents = [],
         IsTruncated,
         NextContinuationToken,
-      } = await this.#currentClient().send(command, { abortSignal });
+      } = await this.#send(command, abortSignal);
       // The SDK reads the page of any web server as an empty listing.
       if (IsTruncated === undefined || (IsTruncated && NextContinuationToken === undefined)) {
         throw Object.assign(new Error("no listing"), {
@@ -131,17 +130,13 @@ export class S3Service implements Service {
   }
 
   async remove(name: string, abortSignal: AbortSignal): Promise<void> {
-    await this.#currentClient().send(new this.#sdk.DeleteObjectCommand(this.#placeOf(name)), {
-      abortSignal,
-    });
+    await this.#send(new this.#sdk.DeleteObjectCommand(this.#placeOf(name)), abortSignal);
   }
 
   explain(error: Error & { $metadata?: { httpStatusCode?: number } }): Failure | ObjectFailure {
     const reason = wordOf(error.name);
     if (reason === "InvalidObjectState") return { state: "archived", reason };
-    const failure = this.#failureOf(error, reason, error.$metadata?.httpStatusCode);
-    this.#isRefused ||= failure.code === "TARGET_DENIED";
-    return failure;
+    return this.#failureOf(error, reason, error.$metadata?.httpStatusCode);
   }
 
   close(): void {
@@ -149,19 +144,25 @@ export class S3Service implements Service {
   }
 
   /**
-   * A client keeps the keys of a credentials file for good, so only a new one uses renewed keys. It takes over the connections,
-   * on which requests may be under way.
+   * Repeats a request that was denied, which had no effect, once with a new client: a client keeps the keys of a credentials
+   * file for good. The new one takes over the connections, on which requests may be under way.
    */
-  #currentClient(): Client {
-    if (this.#isRefused && performance.now() >= this.#renewableAtMs) {
-      const { requestHandler } = this.#client.config;
-      this.#client = new this.#sdk.S3Client({
-        ...configOf(this.#sdk, this.#target),
-        requestHandler,
-      });
-      [this.#isRefused, this.#renewableAtMs] = [false, performance.now() + RENEW_MS];
+  async #send(command: Command, abortSignal: AbortSignal): Promise<Answer> {
+    const client = this.#client;
+    try {
+      return await client.send(command, { abortSignal });
+    } catch (error) {
+      const failure = this.explain(error as Error);
+      if (!("code" in failure) || failure.code !== "TARGET_DENIED") throw error;
+      if (client === this.#client) {
+        if (performance.now() < this.#renewableAtMs) throw error;
+        const { requestHandler } = client.config;
+        const config = { ...configOf(this.#sdk, this.#target), requestHandler };
+        this.#client = new this.#sdk.S3Client(config);
+        this.#renewableAtMs = performance.now() + RENEW_MS;
+      }
+      return this.#client.send(command, { abortSignal });
     }
-    return this.#client;
   }
 
   #failureOf(error: Error, reason: string, status: number | undefined): Failure {

@@ -62,6 +62,8 @@ export function awsKeyProvider(source: AwsKeySource): KeyProvider {
   const config = {
     ...(region !== undefined && { region }),
     ...(endpoint !== undefined && { endpoint: serviceAddress("the KMS endpoint", endpoint) }),
+    // The SDK otherwise reads a credentials file once in the life of the process, and misses renewed keys.
+    ignoreCache: true,
   };
   const name = `AWS KMS (key ${KeyId})`;
   const kms = { name, config, sdkDir, timeoutMs };
