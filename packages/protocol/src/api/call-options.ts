@@ -1,5 +1,5 @@
 /** The options that the calls of keys and collections take. Those of the writes of documents are in write-options.ts. */
-import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
+import { badArgument, checkInteger, describeGiven, wholeTtlMs } from "../base/arguments.ts";
 import { TTL_MS_MAX } from "../base/limits.ts";
 import type {
   AggregateOptions,
@@ -106,20 +106,21 @@ const CHECK_OPERATION: KnownOptions<KeyOperation & { type: "check" }> = new Know
   { type: true, key: true, ifVersion: true },
 );
 
-/** Checks the values of the options of a put. @throws {KvsError} `BAD_OPTION`. */
-export function checkPutOptions({ ifVersion, ttlMs, keepTtl }: PutOptions): void {
+/** Checks the values of the options of a put. @returns Its `ttlMs`, as an integer. @throws {KvsError} `BAD_OPTION`. */
+export function checkPutOptions({ ifVersion, ttlMs, keepTtl }: PutOptions): number | undefined {
   checkInteger("ifVersion", ifVersion, 0);
-  checkInteger("ttlMs", ttlMs, 1, TTL_MS_MAX);
-  if (keepTtl === undefined || typeof keepTtl === "boolean") return;
+  if (keepTtl === undefined || typeof keepTtl === "boolean")
+    return wholeTtlMs(ttlMs, 1, TTL_MS_MAX);
   throw badArgument("keepTtl", `"keepTtl" must be a boolean, but got ${describeGiven(keepTtl)}`);
 }
 
 /**
  * Checks the shape of one operation of a batch; the encoders check its key and value.
  *
+ * @returns The operation, or a copy whose `ttlMs` is an integer.
  * @throws {KvsError} `BAD_OPTION`.
  */
-export function checkOperation(operation: KeyOperation): void {
+export function checkOperation(operation: KeyOperation): KeyOperation {
   if (typeof operation !== "object" || operation === null || Array.isArray(operation)) {
     const message =
       'a batch operation must be {type: "put", key, value} or {type: ' +
@@ -135,8 +136,10 @@ export function checkOperation(operation: KeyOperation): void {
     const message = `the type of a batch operation must be "put", "delete" or "check", but got ${shown.slice(0, 40)}`;
     throw protocolError("BAD_OPTION", message);
   }
-  checkPutOptions(operation);
-  if (type !== "check" || operation.ifVersion !== undefined) return;
+  const ttlMs = checkPutOptions(operation);
+  if (operation.type === "put" && ttlMs !== undefined && ttlMs !== operation.ttlMs)
+    return { ...operation, ttlMs };
+  if (type !== "check" || operation.ifVersion !== undefined) return operation;
   const message =
     'a check in a batch must have "ifVersion": the version that you have read, or 0 for a missing key';
   throw badArgument("ifVersion", message);

@@ -1,6 +1,12 @@
 import { type DocumentValue, type Key, type KeyPart, decodeDocument, decodeKey } from "@kvs/codec";
 import { type CancelSignal, throwIfCanceled } from "@kvs/env/internal";
-import { badArgument, batchTooLarge, checkInteger, refuseCallback } from "../base/arguments.ts";
+import {
+  badArgument,
+  batchTooLarge,
+  checkInteger,
+  refuseCallback,
+  wholeTtlMs,
+} from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import { type Executor, OpenBatches, PLAIN } from "../executors/executor.ts";
 import { listOf } from "./collections/document-input.ts";
@@ -344,8 +350,8 @@ export class ExecutorKeyValue implements KeyValue {
 
   async put(key: Key, value: unknown, options?: PutOptions): Promise<{ readonly version: number }> {
     const given = PUT_OPTIONS.read(options);
-    checkPutOptions(given);
-    const { ifVersion, ttlMs, keepTtl } = given;
+    const ttlMs = checkPutOptions(given);
+    const { ifVersion, keepTtl } = given;
     const put = { type: "put", key, value, ifVersion, ttlMs } as const;
     const request = keepTtl
       ? ({ type: "batchIf", operations: [{ ...put, keepTtl }] } as const)
@@ -359,8 +365,7 @@ export class ExecutorKeyValue implements KeyValue {
 
   async increment(key: Key, amount: number = 1, options?: IncrementOptions): Promise<number> {
     checkAmount(amount);
-    const { ttlMs } = INCREMENT_OPTIONS.read(options);
-    checkInteger("ttlMs", ttlMs, 1, TTL_MS_MAX);
+    const ttlMs = wholeTtlMs(INCREMENT_OPTIONS.read(options).ttlMs, 1, TTL_MS_MAX);
     try {
       return await this.#executor.execute({ type: "increment", key, amount, ttlMs }, PLAIN);
     } catch (error) {
@@ -372,8 +377,8 @@ export class ExecutorKeyValue implements KeyValue {
     if (ttlMs === undefined)
       throw badArgument("ttlMs", 'expire must be given "ttlMs", or null to remove the expiry');
     const { ifVersion } = EXPIRE_OPTIONS.read(options);
-    const request = { type: "expire", key, ttlMs: ttlMs ?? undefined, ifVersion } as const;
-    checkInteger("ttlMs", request.ttlMs, 1, TTL_MS_MAX);
+    const wholeMs = wholeTtlMs(ttlMs ?? undefined, 1, TTL_MS_MAX);
+    const request = { type: "expire", key, ttlMs: wholeMs, ifVersion } as const;
     checkInteger("ifVersion", ifVersion, 0);
     try {
       return await this.#executor.execute(request, PLAIN);
@@ -429,9 +434,9 @@ export class ExecutorKeyValue implements KeyValue {
     callback?: unknown,
   ): Promise<{ readonly version: number }> {
     refuseCallback("batch", callback);
-    const operations = listOf("batch", list);
-    if (operations.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(operations.length);
-    for (const operation of operations) checkOperation(operation);
+    const given = listOf("batch", list);
+    if (given.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(given.length);
+    const operations = Array.from(given, checkOperation);
     const request = operations.some(readsKey)
       ? ({ type: "batchIf", operations } as const)
       : ({ type: "batch", operations: operations as readonly BatchOperation[] } as const);

@@ -42,6 +42,17 @@ export function checkInteger(
 }
 
 /**
+ * Returns a lifetime in whole milliseconds. A fraction is rounded up, because a product such as `1.1 * 1000` has one.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function wholeTtlMs<T extends number | undefined>(given: T, min: number, max: number): T {
+  const ttlMs = typeof given === "number" ? Math.ceil(given) : given;
+  checkInteger("ttlMs", ttlMs, min, max);
+  return ttlMs as T;
+}
+
+/**
  * Rejects a callback passed to a method without options. It would never be called.
  *
  * @throws {KvsError} `BAD_OPTION`.

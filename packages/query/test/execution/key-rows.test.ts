@@ -41,7 +41,7 @@ test("options out of their range are refused, and nothing happens", async () => 
       await expect(kv.put("key", 1, { ifVersion })).rejects.toMatchObject(refused);
       await expect(kv.delete("key", { ifVersion })).rejects.toMatchObject(refused);
     }
-    for (const ttlMs of [0, 0.5, 2 ** 41]) {
+    for (const ttlMs of [0, -0.5, 2 ** 41]) {
       await expect(kv.put("key", 1, { ttlMs })).rejects.toMatchObject(refused);
       const batch = kv.batch([{ type: "put", key: "key", value: 1, ttlMs }]);
       await expect(batch).rejects.toMatchObject(refused);

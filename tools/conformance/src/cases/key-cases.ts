@@ -203,13 +203,27 @@ export const KEY_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a ttlMs with a fraction is accepted",
+    async run({ kv }) {
+      const ttlMs = 3_600_000.5;
+      await kv.put("put", 1, { ttlMs });
+      await kv.batch([{ type: "put", key: "batch", value: 1, ttlMs }]);
+      await kv.increment("increment", 1, { ttlMs });
+      await kv.put("expire", 1);
+      await kv.expire("expire", ttlMs);
+
+      for (const entry of await kv.getEntries(["put", "batch", "increment", "expire"]))
+        assert.equal(Number.isInteger(entry?.expiresAtMs), true);
+    },
+  },
+  {
     name: "options out of their range are refused with a code, and nothing happens",
     async run({ kv }) {
       for (const ifVersion of [-1, 0.5, Number.NaN, 2 ** 53]) {
         await expectError("BAD_OPTION", () => kv.put("key", 1, { ifVersion }));
         await expectError("BAD_OPTION", () => kv.delete("key", { ifVersion }));
       }
-      for (const ttlMs of [0, -1, 1.5, Number.NaN, 2 ** 40 + 1, Number.POSITIVE_INFINITY]) {
+      for (const ttlMs of [0, -1, Number.NaN, 2 ** 40 + 1, Number.POSITIVE_INFINITY]) {
         await expectError("BAD_OPTION", () => kv.put("key", 1, { ttlMs }));
         await expectError("BAD_OPTION", () =>
           kv.batch([{ type: "put", key: "key", value: 1, ttlMs }]),

@@ -24,7 +24,7 @@ import {
   scheduleUpkeep,
   throwIfCanceled,
 } from "@kvs/env/internal";
-import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
+import { badArgument, describeGiven, wholeTtlMs } from "../../base/arguments.ts";
 import { TRANSACTION_TIMEOUT_MS } from "../../base/limits.ts";
 import { type RetryOptions, checkRetryOptions } from "../../data/transaction-options.ts";
 import type { Executor } from "../../executors/executor.ts";
@@ -63,8 +63,7 @@ export interface HolderContext {
 
 /** @returns The option, or its default. @throws {KvsError} `BAD_OPTION`. */
 export function checkedTtlMs(ttlMs: number = 10_000): number {
-  checkInteger("ttlMs", ttlMs, 100, 86_400_000);
-  return ttlMs;
+  return wholeTtlMs(ttlMs, 100, 86_400_000);
 }
 
 /** The time from one heartbeat to the next. */
