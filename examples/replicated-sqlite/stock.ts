@@ -18,6 +18,7 @@ export class Stock implements ServiceMachine<Change, number> {
     this.#db.exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = FULL;
+      PRAGMA fullfsync = ON; -- macOS otherwise leaves the data in the drive's cache
       CREATE TABLE IF NOT EXISTS stock (item TEXT PRIMARY KEY, count REAL NOT NULL);
       CREATE TABLE IF NOT EXISTS raft (id INTEGER PRIMARY KEY, checkpoint BLOB NOT NULL);
     `);

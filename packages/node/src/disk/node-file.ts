@@ -5,7 +5,8 @@
  *     └───────────────close──────────────────────▲
  *
  * 1. A poisoned file answers `DISK_SYNC_FAILED` to every call but `close`: after a failed sync the
- *    kernel marks lost pages as clean, and the next sync would succeed and lie.
+ *    kernel marks lost pages as clean, and the next sync would succeed and lie. On macOS libuv
+ *    itself follows a failed F_FULLFSYNC with a weaker sync, so a failure may not arrive here.
  * 2. Durable writes go through a second descriptor of the same inode, opened with O_DSYNC at the
  *    first of them: one trip through the thread pool instead of two
  *    (docs/decisions/0010-durable-writes.md). Where there is no such descriptor (systems without
