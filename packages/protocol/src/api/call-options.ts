@@ -136,11 +136,14 @@ export function checkOperation(operation: KeyOperation): KeyOperation {
     const message = `the type of a batch operation must be "put", "delete" or "check", but got ${shown.slice(0, 40)}`;
     throw protocolError("BAD_OPTION", message);
   }
-  const ttlMs = checkPutOptions(operation);
-  if (operation.type === "put" && ttlMs !== undefined && ttlMs !== operation.ttlMs)
-    return { ...operation, ttlMs };
-  if (type !== "check" || operation.ifVersion !== undefined) return operation;
+  const checked = withTtlMs(operation, checkPutOptions(operation));
+  if (type !== "check" || operation.ifVersion !== undefined) return checked;
   const message =
     'a check in a batch must have "ifVersion": the version that you have read, or 0 for a missing key';
   throw badArgument("ifVersion", message);
+}
+
+function withTtlMs(operation: KeyOperation, ttlMs: number | undefined): KeyOperation {
+  const isSame = ttlMs === undefined || operation.type !== "put" || ttlMs === operation.ttlMs;
+  return isSame ? operation : { ...operation, ttlMs };
 }
