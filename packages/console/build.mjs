@@ -63,9 +63,9 @@ export async function buildConsole(into, plugins = []) {
 
 function readStyles() {
   const own = STYLE_FOLDERS.flatMap((folder) =>
-    readdirSync(join(SOURCES, folder), { recursive: true })
+    readdirSync(join(SOURCES, folder), { recursive: true, encoding: "utf8" })
       .filter((file) => file.endsWith(".css"))
-      .toSorted((one, other) => (one < other ? -1 : 1))
+      .toSorted()
       .map((file) => join(SOURCES, folder, file)),
   );
   const ofCharts = createRequire(import.meta.url).resolve("uplot/dist/uPlot.min.css");

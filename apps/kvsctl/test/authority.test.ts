@@ -23,7 +23,7 @@ async function foreignAuthority(extensions: x509.Extension[]): Promise<KeyPair> 
     extensions: [new x509.BasicConstraintsExtension(true), ...extensions],
   });
   const key = KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" });
-  return { certificate: certificate.toString("pem"), key: String(key) };
+  return { certificate: certificate.toString("pem"), key };
 }
 
 test.each([

@@ -245,7 +245,7 @@ describe("files", () => {
   });
   const BAD: readonly (readonly [Partial<Texts>, RegExp])[] = [
     [{ key: ann.key }, /the key \S+: the key does not match the certificate/],
-    [{ key: String(encryptedKey) }, /the key \S+: the key is encrypted with a passphrase/],
+    [{ key: encryptedKey }, /the key \S+: the key is encrypted with a passphrase/],
     [
       { key: texts.key.slice(0, 100) },
       /the key \S+: the file does not contain a complete private key/,

@@ -34,7 +34,7 @@ export async function selfSigned(): Promise<KeyPair> {
     signingAlgorithm,
   });
   const key = KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" });
-  return { certificate: made.toString("pem"), key: String(key) };
+  return { certificate: made.toString("pem"), key };
 }
 
 /** An authority in memory. */

@@ -129,7 +129,7 @@ test("generated edits, also of pending rows, keep every other stored value and i
   let count = 0;
 
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       shape,
       shape,
       fc.array(edit, { minLength: 1, maxLength: 4 }),

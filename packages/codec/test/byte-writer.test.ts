@@ -40,8 +40,8 @@ function write(writer: ByteWriter, [type, value]: Field): void {
   (writer[type] as (value: Fields[keyof Fields]) => void).call(writer, value);
 }
 
-test("what is written in any order is read back, from small storage as from large", () => {
-  fc.assert(
+test("what is written in any order is read back, from small storage as from large", async () => {
+  await fc.assert(
     fc.property(fc.array(field), fc.integer({ min: 1, max: 300 }), (fields, initialBytes) => {
       const writer = new ByteWriter({ initialBytes });
       for (const each of fields) write(writer, each);

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { compareBytes, isAllZero } from "../src/compare-bytes.ts";
 import { bytes, sign } from "./arbitrary.ts";
 
-test("bytes compare as Buffer.compare says", () => {
-  fc.assert(
+test("bytes compare as Buffer.compare says", async () => {
+  await fc.assert(
     fc.property(bytes, bytes, (left, right) => {
       expect(sign(compareBytes(left, right))).toBe(Buffer.compare(left, right));
     }),

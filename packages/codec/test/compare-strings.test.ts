@@ -4,8 +4,8 @@ import { compareStrings } from "../src/compare-strings.ts";
 import { encodeUtf8 } from "../src/utf8.ts";
 import { sign, text } from "./arbitrary.ts";
 
-test("texts compare as their UTF-8 bytes do", () => {
-  fc.assert(
+test("texts compare as their UTF-8 bytes do", async () => {
+  await fc.assert(
     fc.property(text, text, (left, right) => {
       const order = sign(compareStrings(left, right));
 

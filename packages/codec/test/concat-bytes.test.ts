@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { concatBytes } from "../src/concat-bytes.ts";
 import { bytes } from "./arbitrary.ts";
 
-test("parts stand one behind the other, as Buffer.concat has them", () => {
-  fc.assert(
+test("parts stand one behind the other, as Buffer.concat has them", async () => {
+  await fc.assert(
     fc.property(fc.array(bytes), (parts) => {
       expect(Buffer.compare(concatBytes(parts), Buffer.concat(parts))).toBe(0);
     }),

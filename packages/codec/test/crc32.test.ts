@@ -9,8 +9,8 @@ test("the checksum of the standard's check text is CBF43926", () => {
   expect(crc32(new Uint8Array(0))).toBe(0);
 });
 
-test("a checksum can be carried on from the bytes before", () => {
-  fc.assert(
+test("a checksum can be carried on from the bytes before", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.uint8Array(), (first, second) => {
       expect(crc32(second, crc32(first))).toBe(crc32(Uint8Array.from([...first, ...second])));
     }),
@@ -28,9 +28,9 @@ test("one flipped bit changes the checksum", () => {
   }
 });
 
-test("the checksum of a range is that of its bytes, however it is computed", () => {
+test("the checksum of a range is that of its bytes, however it is computed", async () => {
   const bytes = fc.uint8Array({ maxLength: 600 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.nat(600), fc.nat(600), fc.nat(0xffff_ffff), (all, one, other, seed) => {
       const [from, to] = [one, other]
         .map((at) => Math.min(at, all.length))

@@ -7,8 +7,8 @@ import { Decimal128 } from "../src/index.ts";
 import { decimal } from "./arbitrary.ts";
 import { errorOf, toHex } from "./hostile.ts";
 
-test("a decimal prints as bson prints its bytes, and its text gives the same bytes", () => {
-  fc.assert(
+test("a decimal prints as bson prints its bytes, and its text gives the same bytes", async () => {
+  await fc.assert(
     fc.property(decimal, (value) => {
       const text = value.toString();
 
@@ -19,7 +19,7 @@ test("a decimal prints as bson prints its bytes, and its text gives the same byt
   );
 });
 
-test("a text gives the bytes that bson gives it, or both refuse it", () => {
+test("a text gives the bytes that bson gives it, or both refuse it", async () => {
   // Nearer to the least exponent, bson refuses some exact texts, such as 10.0E-6177.
   const text = fc.stringMatching(
     /^[-+]?[1-9]\d{0,20}0{0,20}(\.\d{1,20}0{0,20})?([eE]([-+]?\d{1,2}|\+?61\d\d|-61[0-2]\d))?$/,
@@ -32,7 +32,7 @@ test("a text gives the bytes that bson gives it, or both refuse it", () => {
     }
   };
 
-  fc.assert(
+  await fc.assert(
     fc.property(text, (each) => {
       expect(outcome(() => Decimal128.fromString(each))).toBe(
         outcome(() => bson.Decimal128.fromString(each)),

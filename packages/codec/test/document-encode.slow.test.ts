@@ -30,8 +30,8 @@ function nested(depth: number): DocumentValue {
   return value;
 }
 
-test("a document comes back as it was put", () => {
-  fc.assert(
+test("a document comes back as it was put", async () => {
+  await fc.assert(
     fc.property(document, (value) => {
       deepStrictEqual(decodeDocument(encodeDocument(value)), value);
     }),
@@ -39,8 +39,8 @@ test("a document comes back as it was put", () => {
   );
 });
 
-test("a document has the same bytes whatever was encoded before it", () => {
-  fc.assert(
+test("a document has the same bytes whatever was encoded before it", async () => {
+  await fc.assert(
     fc.property(document, document, (value, other) => {
       const before = toHex(encodeDocument(value));
       encodeDocument(other);
@@ -51,10 +51,10 @@ test("a document has the same bytes whatever was encoded before it", () => {
   );
 });
 
-test("msgpackr reads what is written here", () => {
+test("msgpackr reads what is written here", async () => {
   const reader = new Unpackr({ useRecords: false, int64AsType: "bigint" });
 
-  fc.assert(
+  await fc.assert(
     fc.property(document.filter(isReadByMsgpackr), (value) => {
       expect(reader.unpack(encodeDocument(value))).toEqual(value);
     }),
@@ -62,11 +62,11 @@ test("msgpackr reads what is written here", () => {
   );
 });
 
-test("what is written here is what msgpackr writes, byte for byte, for JSON values", () => {
+test("what is written here is what msgpackr writes, byte for byte, for JSON values", async () => {
   const json = fc.jsonValue().filter((value) => isReadByMsgpackr(value));
   const writer = new Packr({ useRecords: false, variableMapSize: true });
 
-  fc.assert(
+  await fc.assert(
     fc.property(json, (value) => {
       expect(toHex(encodeDocument(value))).toBe(toHex(writer.pack(value)));
     }),
@@ -302,13 +302,13 @@ test("a property that changes while it is read is written once, as it was read",
   expect(reads).toBe(1);
 });
 
-test("an object is encoded without a member as its copy without that member is", () => {
+test("an object is encoded without a member as its copy without that member is", async () => {
   const value = fc.option(exact, { nil: undefined });
   const object = fc.dictionary(fc.oneof(text, fc.constant("id")), value, {
     maxKeys: 20,
     size: "max",
   });
-  fc.assert(
+  await fc.assert(
     fc.property(object, (members) => {
       const { id: _, ...rest } = members;
       const writer = new ByteWriter({ initialBytes: 1 });

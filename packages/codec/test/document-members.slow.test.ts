@@ -42,7 +42,7 @@ const objects = fc.dictionary(fc.string(), document, { maxKeys: 12 });
 test("members that are asked for are decoded as in the whole document", async () => {
   const { budget } = impatientBudget();
   await fc.assert(
-    fc.asyncProperty(objects, fc.array(fc.string(), { maxLength: 10 }), async (object, others) => {
+    fc.property(objects, fc.array(fc.string(), { maxLength: 10 }), async (object, others) => {
       const bytes = encodeDocument(object);
       const asked = new Set([...Object.keys(object).filter((_, at) => at % 2 === 0), ...others]);
       const whole = Object.entries(decodeDocument(bytes) as DocumentObject);
@@ -66,7 +66,7 @@ test("encoded values are joined to an object, without those that are absent", ()
 test("an object is taken apart and joined again", async () => {
   const { budget } = impatientBudget();
   await fc.assert(
-    fc.asyncProperty(objects, document, async (others, id) => {
+    fc.property(objects, document, async (others, id) => {
       const { _id, ...object } = others;
       const bytes = appendMembers(encodeDocument(object), 1, [
         encodeDocument("_id"),

@@ -20,8 +20,8 @@ const SAMPLE: DocumentValue = {
   nested: { a: { b: [{}] } },
 };
 
-test("what was encoded passes", () => {
-  fc.assert(
+test("what was encoded passes", async () => {
+  await fc.assert(
     fc.property(document, (value) => {
       expect(errorOf(() => checkDocument(encodeDocument(value)))).toBeUndefined();
     }),
@@ -40,14 +40,14 @@ test("every prefix is truncated: the one error that more input may cure", () => 
   }
 });
 
-test("garbage gives a typed error, or a document that can be encoded again", () => {
+test("garbage gives a typed error, or a document that can be encoded again", async () => {
   const decode = (bytes: Uint8Array): void => {
     const value = decodeDocument(bytes);
     deepStrictEqual(decodeDocument(encodeDocument(value)), value);
   };
 
   feedGarbage(decode, 20_000);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => void errorOf(() => decode(bytes))),
   );
 });

@@ -40,7 +40,7 @@ test("every exact value comes back as it was, by every way of decoding it", asyn
   const names = new MemberNames(new Set(["b"]));
 
   await fc.assert(
-    fc.asyncProperty(exact, exact, async (other, value) => {
+    fc.property(exact, exact, async (other, value) => {
       const bytes = encodeDocument(value);
       const around = encodeDocument({ a: other, b: value });
       const walk = new MemberWalk(around, names);
@@ -59,8 +59,8 @@ test("every exact value comes back as it was, by every way of decoding it", asyn
   );
 });
 
-test("toPlain gives what plain decoding gives", () => {
-  fc.assert(
+test("toPlain gives what plain decoding gives", async () => {
+  await fc.assert(
     fc.property(exact, (value) => {
       deepStrictEqual(toPlain(value), decodeDocument(encodeDocument(value)));
     }),

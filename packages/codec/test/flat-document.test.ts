@@ -24,12 +24,12 @@ function isTaken(bytes: Uint8Array): boolean {
   return true;
 }
 
-test("a document that is taken as flat gives what takeMember gives", () => {
+test("a document that is taken as flat gives what takeMember gives", async () => {
   const name = fc.constantFrom("id", "i", "idx", "", "é", "n".repeat(32));
   const value = fc.oneof(fc.double(), fc.string({ unit: "grapheme", maxLength: 40 }), document);
   const objects = fc.array(fc.tuple(name, value), { maxLength: 4 }).map(Object.fromEntries);
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(objects, document), (each) => {
       isTaken(encodeDocument(each as DocumentValue));
     }),

@@ -29,8 +29,8 @@ function beginsWith(candidate: Key, prefix: Key): boolean {
 
 const RUNS = { numRuns: repeats(250) };
 
-test("the range holds exactly the keys that begin with the prefix", () => {
-  fc.assert(
+test("the range holds exactly the keys that begin with the prefix", async () => {
+  await fc.assert(
     fc.property(key, key, (prefix, candidate) => {
       expect(isInRange(prefix, candidate)).toBe(beginsWith(candidate, prefix));
     }),
@@ -38,21 +38,21 @@ test("the range holds exactly the keys that begin with the prefix", () => {
   );
 });
 
-test("a longer text, longer bytes and a longer tuple lie in the range of their beginning", () => {
-  fc.assert(
+test("a longer text, longer bytes and a longer tuple lie in the range of their beginning", async () => {
+  await fc.assert(
     fc.property(text, text, (prefix, rest) => {
       expect(isInRange(prefix, prefix + rest)).toBe(true);
       expect(isInRange(prefix, [prefix + rest])).toBe(false);
     }),
     RUNS,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (prefix, rest) => {
       expect(isInRange(prefix, Uint8Array.from([...prefix, ...rest]))).toBe(true);
     }),
     RUNS,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(keyPart, { maxLength: 3 }),
       fc.array(keyPart, { maxLength: 3 }),

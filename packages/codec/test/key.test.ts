@@ -55,8 +55,8 @@ test("-0 and 0 are one key", () => {
   expect(compareKeys([-0], [0])).toBe(0);
 });
 
-test("the order is total: reflexive, antisymmetric, transitive", () => {
-  fc.assert(
+test("the order is total: reflexive, antisymmetric, transitive", async () => {
+  await fc.assert(
     fc.property(key, key, key, (a, b, c) => {
       expect(compareKeys(a, a)).toBe(0);
       expect(sign(compareKeys(a, b))).toBe(-sign(compareKeys(b, a)) + 0);

@@ -16,8 +16,8 @@ function normal(value: Key): Key {
   return value === 0 ? 0 : value;
 }
 
-test("a key comes back as it was put", () => {
-  fc.assert(
+test("a key comes back as it was put", async () => {
+  await fc.assert(
     fc.property(key, (value) => {
       expect(decodeKey(encodeKey(value))).toStrictEqual(normal(value));
     }),
@@ -25,8 +25,8 @@ test("a key comes back as it was put", () => {
   );
 });
 
-test("encoded keys compare as the keys do", () => {
-  fc.assert(
+test("encoded keys compare as the keys do", async () => {
+  await fc.assert(
     fc.property(key, key, (left, right) => {
       const order = compareBytes(encodeKey(left), encodeKey(right));
 
@@ -36,11 +36,11 @@ test("encoded keys compare as the keys do", () => {
   );
 });
 
-test("no encoded key begins another, so what is appended never changes their order", () => {
+test("no encoded key begins another, so what is appended never changes their order", async () => {
   const withSuffix = (value: Key, suffix: Uint8Array): Uint8Array =>
     Uint8Array.from([...encodeKey(value), ...suffix]);
 
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, fc.uint8Array(), fc.uint8Array(), (left, right, one, other) => {
       fc.pre(compareKeys(left, right) !== 0);
       const order = compareBytes(withSuffix(left, one), withSuffix(right, other));
@@ -106,7 +106,7 @@ test("what is no key is refused", () => {
   }
 });
 
-test("damaged keys give a typed error, or a key with exactly these bytes", () => {
+test("damaged keys give a typed error, or a key with exactly these bytes", async () => {
   const decode = (bytes: Uint8Array): void => {
     expect(toHex(encodeKey(decodeKey(bytes), 4096))).toBe(toHex(bytes));
   };
@@ -122,7 +122,7 @@ test("damaged keys give a typed error, or a key with exactly these bytes", () =>
 
   for (const value of keys) feedDamaged({ valid: encodeKey(value), decode });
   feedGarbage(decode);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 20 }), (bytes) => void errorOf(() => decode(bytes))),
   );
 });

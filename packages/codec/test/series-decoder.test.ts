@@ -14,12 +14,12 @@ function decoderAfter(...earlier: readonly DocumentValue[]): SeriesDecoder {
   return decoder;
 }
 
-test("each document of a series is what decodeDocument makes of it", () => {
+test("each document of a series is what decodeDocument makes of it", async () => {
   const name = fc.constantFrom("a", "b", "", "7", "é", "__proto__", "n".repeat(32));
   const members = fc.array(fc.tuple(name, fc.oneof(fc.integer(), fc.string(), document)));
   const series = fc.array(fc.oneof(members.map(Object.fromEntries), document));
 
-  fc.assert(
+  await fc.assert(
     fc.property(series, (documents) => {
       const decoder = new SeriesDecoder();
       for (const bytes of documents.map((each) => encodeDocument(each as DocumentValue))) {

@@ -6,8 +6,8 @@ import { decodeUtf8, encodeUtf8, encodeUtf8Into, isUtf8, utf8Length } from "../s
 import { text } from "./arbitrary.ts";
 import { errorOf, fromHex } from "./hostile.ts";
 
-test("a text comes back from its bytes, byte order mark included", () => {
-  fc.assert(
+test("a text comes back from its bytes, byte order mark included", async () => {
+  await fc.assert(
     fc.property(text, (value) => {
       const bytes = encodeUtf8(value);
 
@@ -38,7 +38,7 @@ test("a lone surrogate is refused in short and in long texts, and counts three b
   expect(utf8Length("\ud800")).toBe(3);
 });
 
-test("what is not UTF-8 is refused, exactly where the platform's strict decoder refuses it", () => {
+test("what is not UTF-8 is refused, exactly where the platform's strict decoder refuses it", async () => {
   const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   const accepts = (bytes: Uint8Array): boolean => {
     try {
@@ -52,7 +52,7 @@ test("what is not UTF-8 is refused, exactly where the platform's strict decoder 
   const leads = fc.constantFrom(0xdf, 0xe0, 0xe1, 0xec, 0xed, 0xee, 0xef, 0xf0, 0xf3, 0xf4, 0xf5);
   const bytes = fc.array(fc.oneof(awkward, leads, fc.nat(255)), { maxLength: 24 });
 
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (list) => {
       const input = Uint8Array.from(list);
       const isValid = accepts(input);

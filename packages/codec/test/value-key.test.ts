@@ -49,13 +49,13 @@ test("the keys of the listed values ascend", () => {
   expect(wrong).toEqual([]);
 });
 
-test("keys have the order of their values, and inverted keys the opposite", () => {
+test("keys have the order of their values, and inverted keys the opposite", async () => {
   const few = fc.oneof(fc.constantFrom(...ASCENDING), exactScalar);
   const similar = fc
     .tuple(exact, few, few)
     .map(([same, a, b]) => [{ k: [same, a] }, { k: [same, b] }] as const);
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.tuple(exact, exact), similar), ([left, right]) =>
       expectOrderOfValues(left, right),
     ),
@@ -63,7 +63,7 @@ test("keys have the order of their values, and inverted keys the opposite", () =
   );
 });
 
-test("numbers of different types that lie close together have keys in their order", () => {
+test("numbers of different types that lie close together have keys in their order", async () => {
   const around = (value: number): DocumentValue[] => [
     value,
     ...[15, 17, 25, 34].flatMap((digits) =>
@@ -76,7 +76,7 @@ test("numbers of different types that lie close together have keys in their orde
     fc.bigInt(-(2n ** 63n), 2n ** 63n).map(Number),
   );
 
-  fc.assert(
+  await fc.assert(
     fc.property(center, (value) => {
       const values = around(value).toSorted(compareValues);
       for (let at = 1; at < values.length; at++) expectOrderOfValues(values[at - 1]!, values[at]!);
@@ -100,8 +100,8 @@ test.each<DocumentValue[]>([
   }
 });
 
-test("a text has the bytes of encodeKey, however long it is", () => {
-  fc.assert(
+test("a text has the bytes of encodeKey, however long it is", async () => {
+  await fc.assert(
     fc.property(text, fc.constantFrom(1, 40), (part, times) => {
       const value = part.repeat(times);
       deepStrictEqual(encodeValueKey(value), encodeKey(value, 1 << 20));
@@ -131,8 +131,8 @@ test("the key for an empty array lies between those of MinKey and null", () => {
   expect(valueKeyEnd(EMPTY_ARRAY_KEY, 0, false)).toBe(1);
 });
 
-test("the end of every key is found among other bytes, and a readable key gives its value back", () => {
-  fc.assert(
+test("the end of every key is found among other bytes, and a readable key gives its value back", async () => {
+  await fc.assert(
     fc.property(
       exact,
       fc.boolean(),
@@ -171,21 +171,21 @@ test("bytes that are no key, or no readable one, are refused", () => {
   }
 });
 
-test("every key gives back a value that equals its own", () => {
+test("every key gives back a value that equals its own", async () => {
   const expectEqual = (value: DocumentValue): void => {
     expect(compareValues(decodeValueKey(encodeValueKey(value)), value)).toBe(0);
   };
 
   for (const value of ASCENDING.flat()) expectEqual(value);
-  fc.assert(fc.property(exact, expectEqual));
+  await fc.assert(fc.property(exact, expectEqual));
   expect(decodeValueKey(encodeValueKey([2n ** 60n, -(2n ** 60n) - 10n]))).toEqual([
     2n ** 60n,
     -(2n ** 60n) - 10n,
   ]);
 });
 
-test("the key of a text can be written from its UTF-8", () => {
-  fc.assert(
+test("the key of a text can be written from its UTF-8", async () => {
+  await fc.assert(
     fc.property(fc.oneof(text, fc.constant("\0a\u0001\u0002")), (value) => {
       const bytes = Uint8Array.of(0, ...new TextEncoder().encode(value), 0);
       const writer = new ByteWriter({ initialBytes: 1 });

@@ -32,8 +32,8 @@ test("an absent member does not count", () => {
   expect(compareValues({ b: 1 }, { b: 1, c: undefined })).toBe(0);
 });
 
-test("the order is total: reflexive, antisymmetric, transitive", () => {
-  fc.assert(
+test("the order is total: reflexive, antisymmetric, transitive", async () => {
+  await fc.assert(
     fc.property(exact, exact, exact, (a, b, c) => {
       expect(compareValues(a, a)).toBe(0);
       expect(sign(compareValues(a, b))).toBe(-sign(compareValues(b, a)) + 0);
@@ -46,18 +46,18 @@ test("the order is total: reflexive, antisymmetric, transitive", () => {
   );
 });
 
-test("encoding a value does not move it in the order", () => {
-  fc.assert(
+test("encoding a value does not move it in the order", async () => {
+  await fc.assert(
     fc.property(document, (value) => {
       expect(compareValues(value, decodeDocument(encodeDocument(value)))).toBe(0);
     }),
   );
 });
 
-test("among null, numbers and texts it is the order of keys", () => {
+test("among null, numbers and texts it is the order of keys", async () => {
   const shared = fc.oneof(fc.constant(null), keyNumber, text);
 
-  fc.assert(
+  await fc.assert(
     fc.property(shared, shared, (left, right) => {
       expect(sign(compareValues(left, right))).toBe(sign(compareKeys(left, right)));
     }),

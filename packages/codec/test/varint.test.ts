@@ -16,8 +16,8 @@ function written(value: number): Uint8Array {
   return target.slice(0, writeVarint(target, 0, value));
 }
 
-test("a varint comes back, and its length is the one foretold", () => {
-  fc.assert(
+test("a varint comes back, and its length is the one foretold", async () => {
+  await fc.assert(
     fc.property(unsigned, (value) => {
       const bytes = written(value);
 

@@ -35,7 +35,7 @@ function model(
 test("a walk in any range and direction, from any target, gives what a sorted list gives", async () => {
   const database = inMemory();
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.uniqueArray(someKey, { maxLength: 20 }),
       fc.record({
         gt: bound,

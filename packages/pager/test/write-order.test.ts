@@ -112,7 +112,7 @@ class SlowDisk {
 
 /** Changes more pages than there are frames, with a log that takes its time; then reads them all. */
 async function changeAndReadBack(world: World, frames: number): Promise<number> {
-  const log = new CountingLog(() => new Promise(setImmediate));
+  const log = new CountingLog(() => new Promise((resolve) => setImmediate(resolve)));
   const pager = await openPager(world, { frames, gate: log });
   await pager.grow(100);
   const words = new Map<number, number>();

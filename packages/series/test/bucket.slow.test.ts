@@ -52,12 +52,12 @@ const { anything } = fc.letrec<{ anything: unknown }>((tie) => ({
   ),
 }));
 
-test("points with any fields in any order come back with the same bytes", () => {
+test("points with any fields in any order come back with the same bytes", async () => {
   const point = fc
     .tuple(fc.array(fc.tuple(name, anything), { maxLength: 4 }), date, fc.nat(4))
     .map(([entries, time, place]) => new Map(entries.toSpliced(place, 0, ["t", time])));
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(point, { minLength: 1, maxLength: 12, size: "max" }), (points) => {
       const bucket = expectRoundTrip(points);
 
@@ -71,12 +71,12 @@ test("points with any fields in any order come back with the same bytes", () => 
   );
 });
 
-test("a long column of one type comes back with the same bytes, and lies within its bounds", () => {
+test("a long column of one type comes back with the same bytes, and lies within its bounds", async () => {
   const column = fc
     .constantFrom(...SCALARS)
     .chain((value) => fc.array(value, { minLength: 1, maxLength: 200, size: "max" }));
 
-  fc.assert(
+  await fc.assert(
     fc.property(column, (values) => {
       const bucket = expectRoundTrip(values.map((v) => ({ t: new Date(0), v })));
 

@@ -98,7 +98,7 @@ test("a value longer than any document is named and passed over", async () => {
 
 test("every list of values is cut where its values end, however it is written and cut", async () => {
   const values = fc.array(fc.oneof(fc.jsonValue(), fc.dictionary(fc.string(), fc.jsonValue())));
-  const property = fc.asyncProperty(
+  const property = fc.property(
     values,
     fc.nat(4),
     fc.integer({ min: 1, max: 9 }),
@@ -115,7 +115,7 @@ test("every list of values is cut where its values end, however it is written an
 });
 
 test("garbage never hangs and never throws", async () => {
-  const property = fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
+  const property = fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
     await split(bytes);
     await lines(bytes);
   });

@@ -209,7 +209,7 @@ async function compare(schema: Schema, values: Values, invalid?: unknown[]): Pro
   await migrate(database, { collections: { things: { schema } } });
   let acceptedCount = 0;
 
-  const agrees = fc.asyncProperty(values, async (value) => {
+  const agrees = fc.property(values, async (value) => {
     const parsed = schema["~standard"].validate({ value }) as { value: object; issues?: unknown };
     if (parsed.issues === undefined) {
       acceptedCount++;

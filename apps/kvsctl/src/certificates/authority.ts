@@ -145,5 +145,5 @@ function nameOf(commonName: string): x509.Name {
 
 function pairOf(certificate: x509.X509Certificate, keys: webcrypto.CryptoKeyPair): KeyPair {
   const key = KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" });
-  return { certificate: `${certificate.toString("pem")}\n`, key: String(key) };
+  return { certificate: `${certificate.toString("pem")}\n`, key };
 }

@@ -171,7 +171,7 @@ export class CertificateFolder {
     }
     return {
       certificate: String(certificate),
-      key: String(key.export({ type: "pkcs8", format: "pem" })),
+      key: key.export({ type: "pkcs8", format: "pem" }),
     };
   }
 

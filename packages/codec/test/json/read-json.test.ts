@@ -132,7 +132,7 @@ test("text that is no JSON is itself", () => {
   expect(fromJsonOrText("{a:1}")).toBe("{a:1}");
 });
 
-test("every value comes back as it went", () => {
+test("every value comes back as it went", async () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
       { maxDepth: 4 },
@@ -150,7 +150,7 @@ test("every value comes back as it went", () => {
       ),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (each) => {
       expect(toPlain(fromJson(toJson(each)))).toEqual(toPlain(each as never));
     }),
@@ -158,17 +158,17 @@ test("every value comes back as it went", () => {
   );
 });
 
-test("whatever JSON says once is noted as no loss", () => {
+test("whatever JSON says once is noted as no loss", async () => {
   const property = fc.property(fc.jsonValue(), fc.nat(3), (value, indent) => {
     const notes = { losses: [] as string[] };
     fromJson(JSON.stringify({ $literal: { a: value, $date: 1 } }, null, indent), notes);
 
     expect(notes.losses.filter((loss) => loss.includes("twice"))).toEqual([]);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test("the parser accepts and refuses what JSON.parse does, and reads the same", () => {
+test("the parser accepts and refuses what JSON.parse does, and reads the same", async () => {
   const outcome = (read: () => unknown): unknown => {
     try {
       return JSON.stringify(read(), (_name, value: unknown) =>
@@ -209,5 +209,5 @@ test("the parser accepts and refuses what JSON.parse does, and reads the same", 
       expect(read).toBe(outcome(() => JSON.parse(text)));
     },
   );
-  fc.assert(property, { numRuns: repeats(500) });
+  await fc.assert(property, { numRuns: repeats(500) });
 });

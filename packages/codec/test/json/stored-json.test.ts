@@ -48,15 +48,15 @@ const value = fc.oneof(
   fc.dictionary(oddText, price, { maxKeys: 20 }),
 );
 
-test("StoredJsonWriter writes any value exactly as toJson does", () => {
+test("StoredJsonWriter writes any value exactly as toJson does", async () => {
   const property = fc.property(value, fc.integer({ min: 1, max: 400 }), (each, initialBytes) =>
     expectLikeToJson(encodeDocument(each), initialBytes),
   );
 
-  fc.assert(property, { numRuns: repeats(150) });
+  await fc.assert(property, { numRuns: repeats(150) });
 });
 
-test("StoredJsonWriter writes a separate id as the first member", () => {
+test("StoredJsonWriter writes a separate id as the first member", async () => {
   const members = fc.dictionary(fc.constantFrom("a", "0", "$oid", ""), exact);
   const property = fc.property(members, fc.oneof(exactScalar, oddText), (each, id) => {
     const stored = encodeDocument(each);
@@ -64,7 +64,7 @@ test("StoredJsonWriter writes a separate id as the first member", () => {
     for (const form of FORMS) expect(convert(stored, form, id)).toBe(toJson(whole, form));
   });
 
-  fc.assert(property, { numRuns: repeats(50) });
+  await fc.assert(property, { numRuns: repeats(50) });
 });
 
 test("StoredJsonWriter writes the dates around leap days and new years as toJson does", () => {

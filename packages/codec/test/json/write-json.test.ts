@@ -55,7 +55,7 @@ function documents(...names: string[]): fc.Arbitrary<DocumentValue> {
   return fc.array(fc.tuple(fc.constantFrom(...names), value), { maxLength: 3 }).map(documentOf);
 }
 
-test("every value comes back from the canonical form with the same bytes", () => {
+test("every value comes back from the canonical form with the same bytes", async () => {
   const property = fc.property(
     documents("a", "1", "0", "__proto__", "$literal", "$bigint"),
     (document) => {
@@ -64,20 +64,20 @@ test("every value comes back from the canonical form with the same bytes", () =>
       );
     },
   );
-  fc.assert(property, { numRuns: repeats(200) });
+  await fc.assert(property, { numRuns: repeats(200) });
 });
 
-test("bson reads the canonical form that is written here, and what it writes is read here", () => {
+test("bson reads the canonical form that is written here, and what it writes is read here", async () => {
   const property = fc.property(documents("a", "b"), (document) => {
     const read: unknown = EJSON.parse(toJson(document, "canonical"), { relaxed: false });
 
     expect(bytesOf(read)).toBe(bytesOf(document));
     expect(bytesOf(fromJson(EJSON.stringify(read, { relaxed: false })))).toBe(bytesOf(document));
   });
-  fc.assert(property, { numRuns: repeats(200) });
+  await fc.assert(property, { numRuns: repeats(200) });
 });
 
-test("the relaxed form loses nothing but the width of a long that fits an int", () => {
+test("the relaxed form loses nothing but the width of a long that fits an int", async () => {
   const property = fc.property(scalar, (value) => {
     const isSmall = typeof value === "bigint" && BigInt.asIntN(32, value) === value;
 
@@ -85,10 +85,10 @@ test("the relaxed form loses nothing but the width of a long that fits an int", 
       bytesOf(isSmall ? Number(value) : value),
     );
   });
-  fc.assert(property, { numRuns: repeats(200) });
+  await fc.assert(property, { numRuns: repeats(200) });
 });
 
-test("the own spelling loses nothing but that a whole number beyond 32 bits was a double", () => {
+test("the own spelling loses nothing but that a whole number beyond 32 bits was a double", async () => {
   const property = fc.property(scalar, (value) => {
     const isWide = Number.isSafeInteger(value) && ((value as number) | 0) !== value;
 
@@ -96,7 +96,7 @@ test("the own spelling loses nothing but that a whole number beyond 32 bits was 
       bytesOf(isWide ? BigInt(value as number) : value),
     );
   });
-  fc.assert(property, { numRuns: repeats(200) });
+  await fc.assert(property, { numRuns: repeats(200) });
 });
 
 test.each([

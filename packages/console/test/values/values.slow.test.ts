@@ -61,8 +61,8 @@ const anyValue = fc
   }))
   .value.map((value) => toExact(value));
 
-test("what is printed is read back with its types and its order", () => {
-  fc.assert(
+test("what is printed is read back with its types and its order", async () => {
+  await fc.assert(
     fc.property(anyValue, (value) => {
       expect(canonical(readValue(printValue(value)))).toBe(canonical(value));
       expect(canonical(readValue(printLine(value)))).toBe(canonical(value));
@@ -117,7 +117,7 @@ test.each([
   expect(() => readObject(typed)).toThrow(message);
 });
 
-test("any text is read or refused, and nothing else is thrown", () => {
+test("any text is read or refused, and nothing else is thrown", async () => {
   const pieces = [
     ..."{}[](),:'\"\\/ .-1n".split(""),
     "a",
@@ -131,7 +131,7 @@ test("any text is read or refused, and nothing else is thrown", () => {
     "$date",
     "1e999",
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...pieces)), (typed) => {
       try {
         readValue(typed.join(""));
@@ -143,8 +143,8 @@ test("any text is read or refused, and nothing else is thrown", () => {
   );
 });
 
-test("a preview is the beginning of the line", () => {
-  fc.assert(
+test("a preview is the beginning of the line", async () => {
+  await fc.assert(
     fc.property(anyValue, (value) => {
       const line = printLine(value);
       if (line.length <= 40) expect(preview(value, 40)).toBe(line);
@@ -199,8 +199,8 @@ test.each([
   expect(suggestions.find((each) => each.label === label)?.apply).toBe(apply);
 });
 
-test("any value passes through the editor of a cell unchanged", () => {
-  fc.assert(
+test("any value passes through the editor of a cell unchanged", async () => {
+  await fc.assert(
     fc.property(anyValue, (value) => {
       const { type, text } = draftOf(value);
       const ofTextArea = text.replaceAll(/\r\n?/g, "\n");

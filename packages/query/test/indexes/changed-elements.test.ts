@@ -20,8 +20,8 @@ const element = fc.constantFrom<DocumentValue>(1, 2, 97, 257, "a", "", [1], [1, 
 });
 const array = fc.array(element, { maxLength: 9 });
 
-test("two arrays are reduced to the elements that only one has, and some that both have", () => {
-  fc.assert(
+test("two arrays are reduced to the elements that only one has, and some that both have", async () => {
+  await fc.assert(
     fc.property(array, array, array, array, (start, old, fresh, end) => {
       const arrays = [old, fresh].map((middle) => [...start, ...middle, ...end]);
       const [before, after] = arrays.map(namesOf) as [Set<string>, Set<string>];

@@ -156,7 +156,7 @@ test("the mutations of an update turn all entries of the old document into those
   const ids = fc.constantFrom<DocumentValue>("id", 7);
 
   await fc.assert(
-    fc.asyncProperty(definition, document, edits, ids, async (options, before, changes, id) => {
+    fc.property(definition, document, edits, ids, async (options, before, changes, id) => {
       const indexed = new Indexed(options, id);
       const after = changes.reduce<DocumentValue>(edited, before) as DocumentObject;
       const old = indexed.derived(before);

@@ -42,11 +42,11 @@ const definition = fc.record({
 });
 const document = fc.record({ b: member, a: member, é: member }, { requiredKeys: [] });
 
-test("an entry that is written from the bytes of a document is the entry of its decoded members", () => {
+test("an entry that is written from the bytes of a document is the entry of its decoded members", async () => {
   let taken = 0;
   const ids = fc.constantFrom<string | number>("id", 7, "i".repeat(300));
 
-  fc.assert(
+  await fc.assert(
     fc.property(definition, document, ids, (options, members, id) => {
       const index = compileIndex({ ...options, name: "i" }, 17, "ready");
       const key = rowKey(16, encodeValueKey(id));

@@ -19,8 +19,8 @@ const space = fc.integer({ min: 0, max: 2 ** 32 - 2 });
 const key = fc.uint8Array({ maxLength: 40 });
 const time = fc.integer({ min: 0, max: 2 ** 52 });
 
-test("a row key keeps its key, and orders by space, then by key", () => {
-  fc.assert(
+test("a row key keeps its key, and orders by space, then by key", async () => {
+  await fc.assert(
     fc.property(space, key, space, key, (space1, key1, space2, key2) => {
       const [row1, row2] = [rowKey(space1, key1), rowKey(space2, key2)];
       expect([...keyOfRow(row1)]).toEqual([...key1]);
@@ -30,9 +30,9 @@ test("a row key keeps its key, and orders by space, then by key", () => {
   );
 });
 
-test("a range holds exactly the keys between its bounds, and none of another space", () => {
+test("a range holds exactly the keys between its bounds, and none of another space", async () => {
   const bound = fc.option(key, { nil: undefined });
-  fc.assert(
+  await fc.assert(
     fc.property(space, bound, bound, key, (number, from, to, each) => {
       const { gte, lt } = rowRange(number, from, to);
       expect(compareBytes(gte, lt)).toBeLessThanOrEqual(0);
@@ -56,8 +56,8 @@ test("a bound longer than any key is cut, and means the same", () => {
   expect(compareBytes(lt, rowKey(17, new Uint8Array()))).toBe(0);
 });
 
-test("a value row comes back, with its expiry", () => {
-  fc.assert(
+test("a value row comes back, with its expiry", async () => {
+  await fc.assert(
     fc.property(key, fc.option(time, { nil: undefined }), (value, expiresAtMs) => {
       const row = decodeValueRow(encodeValueRow(value, expiresAtMs, new ByteSlabs()));
       expect(row.expiresAtMs).toBe(expiresAtMs);
@@ -66,8 +66,8 @@ test("a value row comes back, with its expiry", () => {
   );
 });
 
-test("a document row comes back, with its version", () => {
-  fc.assert(
+test("a document row comes back, with its version", async () => {
+  await fc.assert(
     fc.property(key, time, (data, version) => {
       const writer = new ByteWriter({ initialBytes: 16 });
       writeDocumentHead(writer, version);
@@ -79,8 +79,8 @@ test("a document row comes back, with its version", () => {
   );
 });
 
-test("expiry keys order by time, and keep time and row", () => {
-  fc.assert(
+test("expiry keys order by time, and keep time and row", async () => {
+  await fc.assert(
     fc.property(time, time, key, (time1, time2, row) => {
       const read = readExpiryKey(expiryKey(time1, row));
       expect(read.expiresAtMs).toBe(time1);

@@ -6,9 +6,9 @@ import { decodeValue, encodeValue } from "../../src/service/values.ts";
 
 const copyOf = (value: unknown): unknown => decodeValue(encodeValue("value", value));
 
-test("generated values come back as they were", () => {
+test("generated values come back as they were", async () => {
   const kinds = { withBigInt: true, withDate: true, withMap: true, withSet: true };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.anything(kinds), (value) => {
       expect(copyOf(value)).toEqual(value);
     }),

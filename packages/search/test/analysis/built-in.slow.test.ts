@@ -120,9 +120,9 @@ const PIECES = [
   "x".repeat(250),
 ];
 
-test("any text gives valid tokens in order, and the same ones in slices", () => {
+test("any text gives valid tokens in order, and the same ones in slices", async () => {
   const texts = fc.array(fc.constantFrom(...PIECES), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...BUILT_IN.keys()), texts, fc.nat(12), (name, pieces, before) => {
       const analyzer = analyzerOf(name, ANALYZERS_VERSION);
       const text = " ".repeat(4096 - before) + pieces.join("");

@@ -67,7 +67,7 @@ test.each([
   );
 });
 
-test("any text is parsed, or refused at a position within it", () => {
+test("any text is parsed, or refused at a position within it", async () => {
   const piece = fc.constantFrom(
     ...String.raw`a b* ? ( ) " / \ [ } TO : ^ ~ 2 + - AND OR NOT`.split(" "),
     " ",
@@ -80,5 +80,5 @@ test("any text is parsed, or refused at a position within it", () => {
     }
   };
 
-  fc.assert(fc.property(fc.string({ unit: piece }), isHandled), { numRuns: repeats(500) });
+  await fc.assert(fc.property(fc.string({ unit: piece }), isHandled), { numRuns: repeats(500) });
 });

@@ -66,7 +66,7 @@ test("each word may be in any field, and a word that one field drops is optional
   );
 });
 
-test("any text gives a query that has a word after it", () => {
+test("any text gives a query that has a word after it", async () => {
   const piece = fc.oneof(
     fc.constantFrom(...'wine w * " “ - OR | ( \\ \ud83d 東京 \0'.split(" "), " ", " "),
     fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code)),
@@ -77,7 +77,7 @@ test("any text gives a query that has a word after it", () => {
     typos: fc.boolean(),
   });
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: piece, size: "medium" }), options, (text, each) => {
       expect(JSON.stringify(parsed(`${text} last `, each))).toContain('"last"');
     }),

@@ -22,7 +22,7 @@ const KEYS_URL = "https://issuer/keys";
 const [OLD, NEW] = ["old", "new"].map((kid) => {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const jwk = { ...publicKey.export({ format: "jwk" }), kid };
-  return { kid, privateKey, jwk, pem: String(publicKey.export({ format: "pem", type: "spki" })) };
+  return { kid, privateKey, jwk, pem: publicKey.export({ format: "pem", type: "spki" }) };
 });
 
 function sign(claims: object = {}, key = OLD!, header: object = {}): Promise<string> {

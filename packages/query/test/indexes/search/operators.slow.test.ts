@@ -368,7 +368,7 @@ test("a search box takes any text, or says that the search is too large", async 
   const pasted = ["running w* ".repeat(5000), `"${"東京".repeat(5000)}`, "x".repeat(50_000)];
   const texts = [
     ...pasted,
-    ...fc.sample(fc.string({ unit: piece, size: "medium" }), { numRuns: 30, seed: 1 }),
+    ...(await fc.sample(fc.string({ unit: piece, size: "medium" }), { numRuns: 30, seed: 1 })),
   ];
 
   await withIndex(

@@ -6,11 +6,11 @@ import { compileFilter, parseFilter } from "../../../src/index.ts";
 import { filter, orderedDocument } from "../../arbitrary.ts";
 import { conditionsOf, DIFFERENCES, findDifference } from "./mingo-differences.ts";
 
-test("filters agree with mingo, but where mingo differs from MongoDB", () => {
+test("filters agree with mingo, but where mingo differs from MongoDB", async () => {
   let pairs = 0;
   const left = new Map(DIFFERENCES.map(({ name }) => [name, 0]));
   const documents = fc.array(orderedDocument, { minLength: 20, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(filter, documents, (query, subjects) => {
       const conditions = conditionsOf(query);
       const isMatch = compileFilter(parseFilter(query));

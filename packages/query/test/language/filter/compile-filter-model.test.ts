@@ -6,10 +6,10 @@ import { compileFilter, parseFilter } from "../../../src/index.ts";
 import { document, filter } from "../../arbitrary.ts";
 import { isMatch } from "./slow-matcher.ts";
 
-test("compiled filters agree with a plain matcher written after MongoDB's", () => {
+test("compiled filters agree with a plain matcher written after MongoDB's", async () => {
   let pairs = 0;
   let matches = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       filter,
       fc.array(document, { minLength: 10, maxLength: 10 }),
@@ -33,8 +33,8 @@ test("compiled filters agree with a plain matcher written after MongoDB's", () =
   expect(matches).toBeLessThan(pairs / 2);
 });
 
-test("a parsed filter is plain data that can be stored", () => {
-  fc.assert(
+test("a parsed filter is plain data that can be stored", async () => {
+  await fc.assert(
     fc.property(filter, (query) => {
       expect(
         encodeDocument(parseFilter(query) as unknown as DocumentObject).length,

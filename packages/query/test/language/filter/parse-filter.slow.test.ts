@@ -249,9 +249,9 @@ const hostile = fc.letrec((tie) => ({
   ),
 })).value;
 
-test("anything at all is parsed, or refused with a code of this package", () => {
+test("anything at all is parsed, or refused with a code of this package", async () => {
   let parsed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(hostile, document, (anything, each) => {
       for (const parse of [parseFilter, parseSort, parseProjection]) {
         try {

@@ -128,7 +128,7 @@ test("the option x leaves classes, escapes and quotations alone", () => {
   expect(stripExtended("[ a")).toBe("[ a");
 });
 
-test("simple patterns find what JavaScript's own engine finds", () => {
+test("simple patterns find what JavaScript's own engine finds", async () => {
   const atom = fc.constantFrom("a", "b", ".", "[ab]", "[^a]", "\\w", "\\d", "\\b", "(?:ab)", "\\.");
   const piece = fc
     .tuple(atom, fc.constantFrom("", "*", "+", "?", "{2}", "{0,1}", "*?"))
@@ -142,7 +142,7 @@ test("simple patterns find what JavaScript's own engine finds", () => {
     )
     .map(([start, pieces, end]) => `${start}${pieces.join("")}${end}`);
   const text = fc.array(fc.constantFrom("a", "b", "1", " ", "\n", "é"), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, text, (source, characters) => {
       // PCRE's $ also holds before a line feed at the end.
       const subject = characters.join("").replace(/\n$/u, "\n.");
@@ -161,17 +161,12 @@ test("a search in turns agrees with the library's own", async () => {
   const patterns = fc.string({ unit: fc.constantFrom(...atoms), maxLength: 5 });
   const texts = fc.array(fc.string({ unit: fc.constantFrom("a", "b", "k", "É", "😀", "\n", " ") }));
   await fc.assert(
-    fc.asyncProperty(
-      patterns,
-      fc.subarray(["i", "m", "s"]),
-      texts,
-      async (pattern, flags, tried) => {
-        const regex = new CompiledRegex({ type: "regex", pattern, options: flags.join("") });
-        for (const text of tried) {
-          expect(await regex.testInTurns(text, { wait: () => undefined })).toBe(regex.test(text));
-        }
-      },
-    ),
+    fc.property(patterns, fc.subarray(["i", "m", "s"]), texts, async (pattern, flags, tried) => {
+      const regex = new CompiledRegex({ type: "regex", pattern, options: flags.join("") });
+      for (const text of tried) {
+        expect(await regex.testInTurns(text, { wait: () => undefined })).toBe(regex.test(text));
+      }
+    }),
     { numRuns: repeats(500) },
   );
 });

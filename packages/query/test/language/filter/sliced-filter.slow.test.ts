@@ -8,7 +8,7 @@ import { document, filter } from "../../arbitrary.ts";
 
 test("a sliced filter agrees with the compiled one", async () => {
   await fc.assert(
-    fc.asyncProperty(filter, fc.array(document), async (query, documents) => {
+    fc.property(filter, fc.array(document), async (query, documents) => {
       const node = parseFilter(query);
       const [matches, sliced] = [compileFilter(node), new SlicedFilter({ wait: () => undefined })];
       for (const each of documents) {

@@ -88,8 +88,8 @@ test("names of the prototype are data like any other", () => {
   expect("x" in {}).toBe(false);
 });
 
-test("an inclusion and the exclusion of the same fields share out the document", () => {
-  fc.assert(
+test("an inclusion and the exclusion of the same fields share out the document", async () => {
+  await fc.assert(
     fc.property(document, fc.subarray(["a", "b", "0"], { minLength: 1 }), (subject, names) => {
       const flags = (flag: number): unknown =>
         Object.fromEntries(names.map((name) => [name, flag]));
@@ -101,8 +101,8 @@ test("an inclusion and the exclusion of the same fields share out the document",
   );
 });
 
-test("the document itself is never changed", () => {
-  fc.assert(
+test("the document itself is never changed", async () => {
+  await fc.assert(
     fc.property(document, fc.constantFrom(0, 1), (subject, flag) => {
       const before = structuredClone(subject);
       project(subject, { "a.b": flag, "b.a": flag });

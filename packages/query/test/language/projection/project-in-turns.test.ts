@@ -28,7 +28,7 @@ async function project(
 test("a projection in turns gives the same document as one at once", async () => {
   const paths = fc.constantFrom("a", "a.b", "a.a.b", "b.0", "b.constructor");
   await fc.assert(
-    fc.asyncProperty(document, paths, fc.boolean(), async (given, path, isKept) => {
+    fc.property(document, paths, fc.boolean(), async (given, path, isKept) => {
       const [inTurns, atOnce] = await project(given, { [path]: isKept });
       expect(decodeDocument(inTurns)).toEqual(decodeDocument(atOnce));
     }),

@@ -50,8 +50,8 @@ function reference(fields: ReturnType<typeof parseProjection>, given: StoredDocu
   return encodeDocument(applyProjection(fields, decodeExactInto(given.data, headOf(given))));
 }
 
-test("selecting on bytes gives the bytes of the projection of the decoded document", () => {
-  fc.assert(
+test("selecting on bytes gives the bytes of the projection of the decoded document", async () => {
+  await fc.assert(
     fc.property(stored, projections, (given, projection) => {
       const selected = selectBytes(projection, given, turns) as Uint8Array;
 

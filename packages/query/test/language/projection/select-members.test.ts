@@ -43,8 +43,8 @@ const projections = fc
     return parseProjection(fields);
   });
 
-test("selected members are those of the projected document, in its order and with its types", () => {
-  fc.assert(
+test("selected members are those of the projected document, in its order and with its types", async () => {
+  await fc.assert(
     fc.property(stored, projections, (given, projection) => {
       const members = decodeDocument(given.data) as DocumentObject;
       const plain = applyProjection(projection, { ...headOf(given), ...members });

@@ -57,8 +57,8 @@ function bytesOf(key: SortKey, sort: SortSpec): Uint8Array {
   return writer.bytes.toBytes();
 }
 
-test("the bytes of sort keys have the order that the comparator gives the keys", () => {
-  fc.assert(
+test("the bytes of sort keys have the order that the comparator gives the keys", async () => {
+  await fc.assert(
     fc.property(fc.array(subject, { minLength: 8 }), anySort, (documents, sort) => {
       const keys = documents.map((document) => keyOf(document, sort));
       const bytes = keys.map((key) => bytesOf(key, sort));
@@ -76,10 +76,10 @@ test("the bytes of sort keys have the order that the comparator gives the keys",
   );
 });
 
-test("a key that is read from a stored document has the bytes of the decoded document's key", () => {
+test("a key that is read from a stored document has the bytes of the decoded document's key", async () => {
   let readCount = 0;
 
-  fc.assert(
+  await fc.assert(
     fc.property(subject, fc.constantFrom("Id", 7), anySort, (fields, _id, sort) => {
       const stored =
         typeof _id === "string"

@@ -121,8 +121,8 @@ test("names of the prototype are data like any other", () => {
   expect(keyOf(JSON.parse('{"__proto__": 5}'), JSON.parse('{"__proto__": 1}'))).toEqual([5]);
 });
 
-test("the key of an array is the first of its elements' keys", () => {
-  fc.assert(
+test("the key of an array is the first of its elements' keys", async () => {
+  await fc.assert(
     fc.property(
       fc.array(value, { minLength: 1, maxLength: 6 }),
       fc.constantFrom(1, -1),
@@ -135,7 +135,7 @@ test("the key of an array is the first of its elements' keys", () => {
   );
 });
 
-test("keys have a total order, whatever the documents", () => {
+test("keys have a total order, whatever the documents", async () => {
   const sort = parseSort({ a: 1, "b.a": -1 });
   const key = document
     .map((subject) => {
@@ -146,7 +146,7 @@ test("keys have a total order, whatever the documents", () => {
       }
     })
     .filter((found) => found !== undefined);
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, key, (first, second, third) => {
       const compare = (left: typeof first, right: typeof first): number =>
         Math.sign(compareSortKeys(left, right, sort));
@@ -160,7 +160,7 @@ test("keys have a total order, whatever the documents", () => {
   );
 });
 
-test("sorts agree with mingo on values that it orders as MongoDB does", () => {
+test("sorts agree with mingo on values that it orders as MongoDB does", async () => {
   // mingo puts missing before null, takes an array's least element when descending too, orders
   // documents by their sorted names and bytes as text, and has no place for NaN and bigint.
   const scalar = fc.constantFrom<DocumentValue>(
@@ -191,7 +191,7 @@ test("sorts agree with mingo on values that it orders as MongoDB does", () => {
       selector: ([name]) => name,
     })
     .map((members) => Object.fromEntries(members));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(subject, { maxLength: 30 }), sort, (subjects, spec) => {
       const numbered = subjects.map((each, _id) => ({ _id, ...each }));
       const expected = aggregate(numbered, [{ $sort: spec }]);
@@ -201,7 +201,7 @@ test("sorts agree with mingo on values that it orders as MongoDB does", () => {
   );
 });
 
-test("one field has the key that it has beside others", () => {
+test("one field has the key that it has beside others", async () => {
   const leaf = fc.oneof(
     fc.constantFrom(null, 0, 1, 2, "x"),
     fc.constant([]),
@@ -216,7 +216,7 @@ test("one field has the key that it has beside others", () => {
     ),
   })).value;
   const path = fc.constantFrom("a", "a.b", "a.0", "a.1.b", "a.b.a", "a.0.1", "b.0.a");
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.record({ a: member, b: member }),
       path,

@@ -5,8 +5,8 @@ import { TopK } from "../../../src/language/sort/top-k.ts";
 
 const ascending = (left: number, right: number): number => left - right;
 
-test("it keeps the first items of any sequence", () => {
-  fc.assert(
+test("it keeps the first items of any sequence", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer()), fc.nat({ max: 20 }), (items, count) => {
       const top = new TopK(ascending, count);
       const refused: number[] = [];

@@ -139,9 +139,9 @@ test("after a slice of work, documents are left open until the turn has time aga
   expect([answers[0], answers.at(-1), answerFor(document)]).toEqual([YES, MAYBE, YES]);
 });
 
-test("generated filters get the answers of the compiled filter, and nearly all are decided", () => {
+test("generated filters get the answers of the compiled filter, and nearly all are decided", async () => {
   const answers = [0, 0, 0];
-  fc.assert(
+  await fc.assert(
     fc.property(
       anyFilter,
       fc.array(anyDocument, { minLength: 10, maxLength: 10 }),

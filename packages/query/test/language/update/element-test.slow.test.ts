@@ -31,11 +31,11 @@ const condition = fc.oneof(
   ),
 );
 
-test("the position of $ in an encoded document is that in the decoded one", () => {
+test("the position of $ in an encoded document is that in the decoded one", async () => {
   const paths = fc.constantFrom("a", "a.b", "a._id", "a.8", "a.8.b", "o.a", "o.a.b", "o.1", "c.d");
   const filters = fc.dictionary(paths, condition, { minKeys: 1, maxKeys: 2 });
 
-  fc.assert(
+  await fc.assert(
     fc.property(array, array, filters, (a, nested, given) => {
       const document = stored({ z: [[1], {}], o: { 1: a, a: nested }, a, c: 1 });
       const filter = parseFilter(given);
@@ -68,7 +68,7 @@ test("$pull and array filters select the same elements on their bytes as decoded
     );
 
   await fc.assert(
-    fc.asyncProperty(array, updates, async (a, update) => {
+    fc.property(array, updates, async (a, update) => {
       const onBytes = await compile(...update).apply(stored({ a }), contextOf());
       const decoded = await compile(...update).apply(stored({ a }), contextOf(decoding));
 

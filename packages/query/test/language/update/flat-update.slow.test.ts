@@ -45,12 +45,12 @@ function outcome(run: () => unknown): unknown {
   }
 }
 
-test("a flat update gives the bytes and errors of the general one", () => {
+test("a flat update gives the bytes and errors of the general one", async () => {
   let flatCount = 0;
   const filler = fc
     .constantFrom(0, 0, 10, 14)
     .map((length) => Array.from({ length }, (_, at) => [`f${at}`, at] as const));
-  fc.assert(
+  await fc.assert(
     fc.property(change, fieldsOf(operand, usualName, 8), filler, (given, fields, more) => {
       const exact = decodeExact(encodeDocument(given as never));
       const document = stored(new Map([...fields, ...more]));
