@@ -180,7 +180,7 @@ require("./check-node.cjs");
 module.exports =
   typeof module._compile === "function" && process.features.require_module
     ? process.getBuiltinModule("node:module").createRequire(__filename)("./${name}.js")
-    : ${hasDefault ? `Object.defineProperty(${library}, "__esModule", { value: true })` : library};
+    : ${hasDefault ? `Object.defineProperty({ ...${library} }, "__esModule", { value: true })` : library};
 `;
 }
 
