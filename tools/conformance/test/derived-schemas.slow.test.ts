@@ -161,6 +161,7 @@ const ARKTYPE: Case<unknown>[] = [
   ["url", "string.url", URLS, NO_URLS],
   ["ip", "string.ip", fc.oneof(IPV6, near("fe80::1%eth0"))],
   ["a date string", "string.date", TIMES, [1]],
+  ["an ISO date string", "string.date.iso", fc.oneof(TIMES, near("2026-01-31", "2026-W05"))],
   ["trim", "string.trim", WORDS, [1]],
   ["a parsed number", "string.numeric.parse", WORDS, ["1"]],
   ["a default", ["number > 0", "=", 1], NUMBERS],

@@ -22,6 +22,7 @@ interface FallbackContext {
   readonly domain?: string;
   readonly unit?: unknown;
   readonly pattern: string;
+  readonly flags?: string;
   readonly after?: Date;
   readonly before?: Date;
 }
@@ -33,12 +34,14 @@ const ZONE = "(%[0-9a-zA-Z.]{1,})?$";
 export function convertArkType(convert: Convert, { out }: ArkTypeNode): Keywords {
   return mapSchema(convert({ fallback: FALLBACKS }), (keywords) => {
     const { pattern, properties = {} } = keywords;
-    // The converter drops the flags of a pattern.
+    // The converter of version 2 drops the flags of a pattern.
     const flagged = out?.references?.find(({ rule, flags }) => flags && rule === pattern);
     if (flagged !== undefined) keywords["pattern"] = patternOf(pattern as string, flagged.flags);
     // ArkType's own pattern is larger than the database allows.
     if (keywords["format"] === "ipv6" && String(pattern).endsWith(ZONE))
       keywords["pattern"] = IPV6 + ZONE;
+    // ArkType gives this format to `string.date` and `string.date.iso`, which accept more than RFC 3339.
+    if (keywords["format"] === "date-time") delete keywords["format"];
     allowAbsence(keywords, (name) =>
       mayBeUndefined(memberOf(properties as AnyDocument, name) as Keywords),
     );
@@ -56,6 +59,7 @@ const FALLBACKS: Readonly<Record<string, (context: FallbackContext) => Keywords>
   }),
   domain: ({ domain }) => (domain === "bigint" ? { bsonType: "long" } : { not: {} }),
   unit: ({ unit }) => (unit === undefined ? { not: {} } : { const: unit }),
+  patternFlags: ({ base, pattern, flags }) => withPattern(base, patternOf(pattern, flags)),
   patternIntersection: ({ base, pattern }) => withPattern(base, pattern),
   predicate: ({ base }) => base,
 };
