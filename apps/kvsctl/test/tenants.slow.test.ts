@@ -95,7 +95,7 @@ test("the commands of the page take a tenant from its creation to its end", asyn
   }
 
   expect(printed.get("tenant create")).toMatch(
-    /^mongodb +mongodb:\/\/acme:\w{40}@127\.0\.0\.1:\d+\/acme$/m,
+    /^mongodb +mongodb:\/\/acme:\w{40}@127\.0\.0\.1:\d+\/acme\?directConnection=false$/m,
   );
   expect(printed.get("tenant show")).toMatch(
     /^storage +2 KB of 5 GB\nlimits +1000 requests per second, 100 connections, 64 MB for queries$/m,

@@ -33,7 +33,8 @@ import {
   retryAfterMsOf,
   saltPassword,
   scramNonce,
-  scramVerifier,
+  sendNewVerifier,
+  type ScramVerifier,
 } from "@kvs/protocol/internal";
 import { type ConnectionTarget, type HostAddress, describeHost } from "./connection-url.ts";
 
@@ -178,8 +179,17 @@ export class ClientLogin {
    */
   async #withPassword<T>(isPrivate: boolean, open: (steps: LoginSteps) => Promise<T>): Promise<T> {
     const before = this.#salted;
+    const code = this.#setupCode;
+    const environment = this.#environment;
     try {
-      return await open(this.#passwordSteps(isPrivate, await this.#setup()));
+      if (code === undefined) return await open(this.#passwordSteps(isPrivate, undefined));
+      const { password } = this.#options;
+      return await sendNewVerifier(
+        hashesOf(environment),
+        environment.random,
+        password!,
+        (verifier) => open(this.#passwordSteps(isPrivate, setupOf(code, verifier))),
+      );
     } catch (error) {
       if (this.#salted === before || !isKvsError(error, "DEADLINE_EXCEEDED")) throw error;
       await this.#salted!.password;
@@ -262,21 +272,6 @@ export class ClientLogin {
       this.#salted = { salting, password };
     }
     return this.#salted.password;
-  }
-
-  async #setup(): Promise<Setup | undefined> {
-    const code = this.#setupCode;
-    if (code === undefined) return undefined;
-    const environment = this.#environment;
-    const { password } = this.#options;
-    const verifier = await scramVerifier(hashesOf(environment), environment.random, password!);
-    return {
-      code,
-      iterations: verifier.iterations,
-      salt: encodeBase64(verifier.salt),
-      storedKey: encodeBase64(verifier.storedKey),
-      serverKey: encodeBase64(verifier.serverKey),
-    };
   }
 
   /** @throws {KvsError} `UNAUTHENTICATED`, retryable: the issuer may be back soon. */
@@ -380,4 +375,14 @@ function unexpectedChallengeError(): KvsError {
     "PROTOCOL_HANDSHAKE",
     "the server sent an unexpected authentication challenge",
   );
+}
+
+function setupOf(code: string, verifier: ScramVerifier): Setup {
+  return {
+    code,
+    iterations: verifier.iterations,
+    salt: encodeBase64(verifier.salt),
+    storedKey: encodeBase64(verifier.storedKey),
+    serverKey: encodeBase64(verifier.serverKey),
+  };
 }

@@ -195,12 +195,15 @@ export {
   SCRAM_ITERATIONS,
   SCRAM_ITERATIONS_MIN,
   SCRAM_SALT_BYTES,
+  SCRAM_SHORT_SALT_BYTES,
+  deriveVerifier,
   ScramClient,
   ScramServer,
   saltPassword,
   scramKeys,
   scramNonce,
   scramVerifier,
+  sendNewVerifier,
 } from "./security/scram.ts";
 export { checkTenantChange } from "./security/tenants.ts";
 export {

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { connect } from "@kvs/client";
+import { type HostedDatabase, hostedExecutor } from "@kvs/protocol/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { PREVIOUS_RELEASE, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
 import {
@@ -131,5 +132,53 @@ test.skipIf(missingCommit !== undefined)(
     await using root = await connect(nodes.urlOf("n1"), { ...ROOT, timeoutMs: PATIENCE_MS });
     expect(await root.kv.get("after")).toBe("n3");
     expect(JSON.stringify(nodes.logOf("n1"))).not.toMatch(/CLUSTER_VERSION|does not use TLS/);
+  },
+);
+
+test.skipIf(missingCommit !== undefined)(
+  "passwords get the short salts of 0.2.0 until the last node is upgraded, and long ones afterwards",
+  async () => {
+    const { folder, program } = await setUp();
+    await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], program);
+    const open = (login: object) => connect(nodes.url, { ...login, timeoutMs: PATIENCE_MS });
+    const saltBytesOf = async (user: string, password: string): Promise<number> => {
+      await using database = await open({ user, password });
+      const own = await hostedExecutor(database as unknown as HostedDatabase).execute(
+        { type: "accounts", of: "password" },
+        {},
+      );
+      const { items } = await own.next(1, 1 << 20);
+      await own.close();
+      return (items[0] as { salt: Uint8Array }).salt.length;
+    };
+    await nodes.whenWhole();
+    await using root = await open({ ...ROOT, setupCode: "" });
+    const setPasswords = async (name: string): Promise<number[]> => {
+      await root.users().create(name, { password: "first password", roles: ["read"] });
+      await using own = await open({ user: name, password: "first password" });
+      await own.users().changePassword("first password", "second password");
+      const tenant = await root.tenants().create(`${name}-shop`);
+      return [
+        await saltBytesOf(name, "second password"),
+        await saltBytesOf(tenant.user, tenant.password),
+      ];
+    };
+    const upgrade = async (name: string): Promise<void> => {
+      await nodes.stop(name);
+      await nodes.start(name);
+      await writeUnder(nodes, name);
+    };
+
+    expect(await setPasswords("ann")).toEqual([16, 16]);
+    await upgrade("n1");
+    expect(await setPasswords("bob")).toEqual([16, 16]);
+    await upgrade("n2");
+    await upgrade("n3");
+    await root.compact({ convert: true });
+
+    expect(await setPasswords("eve")).toEqual([28, 28]);
+    expect(await saltBytesOf("ann", "second password")).toBe(16);
+    await root.users().change("ann", { password: "second password" });
+    expect(await saltBytesOf("ann", "second password")).toBe(28);
   },
 );

@@ -9,6 +9,7 @@ import {
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,
   SCRAM_SALT_BYTES,
+  SCRAM_SHORT_SALT_BYTES,
   type ScramVerifier,
 } from "./scram.ts";
 
@@ -165,8 +166,9 @@ function checkGrant(given: Grant): Grant {
 export function checkVerifier(given: Partial<ScramVerifier> | null): ScramVerifier {
   const { salt, iterations = 0, storedKey, serverKey } = given ?? {};
   checkInteger("iterations", iterations, SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX);
+  const isShort = salt?.length === SCRAM_SHORT_SALT_BYTES;
   return {
-    salt: checkBytes("salt", salt, SCRAM_SALT_BYTES),
+    salt: checkBytes("salt", salt, isShort ? SCRAM_SHORT_SALT_BYTES : SCRAM_SALT_BYTES),
     iterations,
     storedKey: checkBytes("storedKey", storedKey, HASH_BYTES),
     serverKey: checkBytes("serverKey", serverKey, HASH_BYTES),

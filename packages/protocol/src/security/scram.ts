@@ -13,7 +13,7 @@
  * The messages are texts, so that any protocol can carry them.
  */
 import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
-import type { Hashes, KvsError, Random } from "@kvs/env";
+import { type Hashes, type KvsError, type Random, isKvsError } from "@kvs/env";
 import { protocolError } from "../base/protocol-error.ts";
 
 /** What a server keeps of a password. Whoever reads it cannot log in with it, but can test guesses. */
@@ -30,20 +30,50 @@ export const SCRAM_ITERATIONS = 100_000;
 export const SCRAM_ITERATIONS_MIN = 4096;
 /** With more, a server could keep a thread of its client busy for seconds. */
 export const SCRAM_ITERATIONS_MAX = 2_000_000;
-export const SCRAM_SALT_BYTES = 16;
+/** libmongoc, on which MongoDB's drivers for C, C++ and PHP are built, accepts no other length. */
+export const SCRAM_SALT_BYTES = 28;
+/** The salt length of accounts from release 0.2.0 and earlier. Those releases store no other. */
+export const SCRAM_SHORT_SALT_BYTES = 16;
 const NONCE_BYTES = 18;
 
 /** Derives the verifier of a new password, with a new salt. */
-export async function scramVerifier(
+export function scramVerifier(
   hashes: Hashes,
   random: Random,
   password: string,
   iterations: number = SCRAM_ITERATIONS,
 ): Promise<ScramVerifier> {
   const salt = random.fill(new Uint8Array(SCRAM_SALT_BYTES));
-  const salted = await saltPassword(hashes, password, { salt, iterations });
-  const { storedKey, serverKey } = scramKeys(hashes, salted);
-  return { salt, iterations, storedKey, serverKey };
+  return deriveVerifier(hashes, password, { salt, iterations });
+}
+
+/** Derives the verifier of a password with a given salt. */
+export async function deriveVerifier(
+  hashes: Hashes,
+  password: string,
+  salting: ScramSalting,
+): Promise<ScramVerifier> {
+  const { storedKey, serverKey } = scramKeys(hashes, await saltPassword(hashes, password, salting));
+  return { ...salting, storedKey, serverKey };
+}
+
+/**
+ * Derives the verifier of a new password, and passes it to `send`. A cluster that has not finished
+ * its upgrade from 0.2.0 refuses the salt. `send` is then called again, with a short salt.
+ */
+export async function sendNewVerifier<T>(
+  hashes: Hashes,
+  random: Random,
+  password: string,
+  send: (verifier: ScramVerifier) => Promise<T>,
+): Promise<T> {
+  try {
+    return await send(await scramVerifier(hashes, random, password));
+  } catch (error) {
+    if (!isKvsError(error, "BAD_OPTION") || error.details["option"] !== "salt") throw error;
+    const salt = random.fill(new Uint8Array(SCRAM_SHORT_SALT_BYTES));
+    return send(await deriveVerifier(hashes, password, { salt, iterations: SCRAM_ITERATIONS }));
+  }
 }
 
 /** How a password is salted. */

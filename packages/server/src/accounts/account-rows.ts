@@ -17,6 +17,7 @@ import * as z from "zod/mini";
 import { serverError } from "../base/server-error.ts";
 import { type KeyAccount, type UserAccount } from "./account-view.ts";
 import { type Logouts } from "./logouts.ts";
+import { SaltLengths } from "./salt-lengths.ts";
 import {
   type ReportMark,
   type TenantRecord,
@@ -41,6 +42,7 @@ export class AccountRows {
   readonly tenants: Map<string, TenantRecord> = new Map();
   readonly logouts: Map<string, Logouts> = new Map();
   readonly usage: UsageRows = new UsageRows();
+  readonly saltLengths: SaltLengths = new SaltLengths();
   tokenKey: Uint8Array | undefined;
 
   /**
@@ -60,13 +62,20 @@ export class AccountRows {
     // Usage changes every few seconds and decides no right, so it does not count as a change of the accounts.
     if (table === "usage") update(this.usage.ofTenants, name, USAGE_ROW, value);
     if (table === "usage-reports") update(this.usage.reports, name, REPORT_ROW, value);
-    if (table === "users") update(this.users, name, USER, value);
+    if (table === "users") this.#takeUser(name, value);
     else if (table === "keys") update(this.keys, name, KEY, value);
     else if (table === "roles") update(this.roles, name, GRANTS, value);
     else if (table === "tenants") update(this.tenants, name, TENANT_ROW, value);
     else if (table === "logouts") update(this.logouts, name, LOGOUTS, value);
     else return false;
     return true;
+  }
+
+  #takeUser(name: string, row: unknown): void {
+    const before = this.users.get(name);
+    update(this.users, name, USER, row);
+    this.saltLengths.count(before?.scram, -1);
+    this.saltLengths.count(this.users.get(name)?.scram, 1);
   }
 }
 

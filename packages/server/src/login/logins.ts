@@ -7,7 +7,6 @@
  * 3. Wrong credentials are refused even where none are needed.
  * 4. Every refusal is counted and logged here. The listener logs a success, once it knows what came of it.
  */
-import { encodeUtf8 } from "@kvs/codec/internal";
 import {
   type Connection,
   type Environment,
@@ -21,7 +20,6 @@ import {
   type ClusterStatus,
   type Principal,
   SCRAM_ITERATIONS,
-  SCRAM_SALT_BYTES,
   ScramServer,
   type ScramVerifier,
   type Setup,
@@ -32,6 +30,7 @@ import {
   scramNonce,
 } from "@kvs/protocol/internal";
 import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
+import { decoySalt } from "../accounts/salt-lengths.ts";
 import { evaluateLogout, isLoggedOut } from "../accounts/logouts.ts";
 import { grantsOf, isRuled } from "../accounts/rights.ts";
 import { type AuditEvent, type AuditSink } from "../base/audit-sink.ts";
@@ -481,8 +480,8 @@ export class Logins {
 
   /** The verifier of a user who is not there. Its salt is the same on each node and at each attempt, as a real one is. */
   #decoy(key: Uint8Array, name: string): ScramVerifier {
-    const text = encodeUtf8(`salt ${name.normalize("NFC")}`);
-    const salt = hashesOf(this.#environment).hmacSha256(key, text).subarray(0, SCRAM_SALT_BYTES);
+    const { shortSaltShare } = this.#deps.accounts!;
+    const salt = decoySalt(hashesOf(this.#environment), key, name, shortSaltShare);
     const nothing = new Uint8Array(32);
     return { salt, iterations: SCRAM_ITERATIONS, storedKey: nothing, serverKey: nothing };
   }

@@ -19,6 +19,7 @@ import { AccountRows } from "../accounts/account-rows.ts";
 import { type Accounts, type KeyAccount, type UserAccount } from "../accounts/account-view.ts";
 import { evaluateChange } from "../accounts/evaluate-change.ts";
 import { grantsOf } from "../accounts/rights.ts";
+import { checkSaltLength } from "../accounts/salt-lengths.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { ClusterRows } from "./cluster-rows.ts";
 import { CLUSTER_DATABASE, listsMember } from "./membership/membership-store.ts";
@@ -107,6 +108,10 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
 
   get enabledFormat(): number {
     return this.#store?.format ?? FIRST_FORMAT;
+  }
+
+  get shortSaltShare(): number {
+    return this.#rows.saltLengths.shortShare;
   }
 
   get isLeading(): boolean {
@@ -202,6 +207,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     const replica = this.#replica!;
     const evaluate = (): ReturnType<typeof evaluateChange> => {
       allow?.();
+      checkSaltLength(this, change.verifier);
       return evaluateChange(this.#environment, this.#rows, change);
     };
     const write = async (): Promise<unknown> => {

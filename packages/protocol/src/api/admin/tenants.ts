@@ -3,12 +3,7 @@ import { type Environment, hashesOf, isKvsError, quote } from "@kvs/env/internal
 import { type Executor, PLAIN } from "../../executors/executor.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import type { TenantChanged } from "../../requests/tenant-requests.ts";
-import {
-  type ScramVerifier,
-  saltPassword,
-  scramKeys,
-  scramVerifier,
-} from "../../security/scram.ts";
+import { type ScramVerifier, deriveVerifier, sendNewVerifier } from "../../security/scram.ts";
 import {
   type TenantChange,
   type TenantDescription,
@@ -137,7 +132,7 @@ export class ExecutorTenants implements Tenants {
       return credentialsOf(name, password, await this.#change(change));
     };
     try {
-      return await create(await this.#verifier(password));
+      return await this.#sendVerifier(password, create);
     } catch (error) {
       if (given === undefined || !isKvsError(error, "TENANT_EXISTS")) throw error;
       // Under the salt that the tenant has, the same password gives the same verifier, and the server accepts that.
@@ -145,9 +140,7 @@ export class ExecutorTenants implements Tenants {
       const salt = typeof text === "string" ? decodeBase64(text) : undefined;
       if (salt === undefined || typeof iterations !== "number") throw error;
       const hashes = hashesOf(this.#environment);
-      const salted = await saltPassword(hashes, password, { salt, iterations });
-      const { storedKey, serverKey } = scramKeys(hashes, salted);
-      return create({ salt, iterations, storedKey, serverKey });
+      return create(await deriveVerifier(hashes, password, { salt, iterations }));
     }
   }
 
@@ -190,8 +183,10 @@ export class ExecutorTenants implements Tenants {
     name: string,
     password: string = this.#randomPassword(),
   ): Promise<TenantCredentials> {
-    const verifier = await this.#verifier(password);
-    return credentialsOf(name, password, await this.#change({ action: "change", name, verifier }));
+    const changed = await this.#sendVerifier(password, (verifier) =>
+      this.#change({ action: "change", name, verifier }),
+    );
+    return credentialsOf(name, password, changed);
   }
 
   async drop(name: string): Promise<boolean> {
@@ -202,9 +197,9 @@ export class ExecutorTenants implements Tenants {
     return toHex(this.#environment.random.fill(new Uint8Array(PASSWORD_BYTES)));
   }
 
-  #verifier(password: string): Promise<ScramVerifier> {
+  #sendVerifier<T>(password: string, send: (verifier: ScramVerifier) => Promise<T>): Promise<T> {
     checkPassword(password);
-    return scramVerifier(hashesOf(this.#environment), this.#environment.random, password);
+    return sendNewVerifier(hashesOf(this.#environment), this.#environment.random, password, send);
   }
 
   async #change(given: TenantChange): Promise<TenantChanged> {
@@ -231,7 +226,13 @@ function credentialsOf(
 ): TenantCredentials {
   const login = `${name}:${encodeURIComponent(password.toWellFormed())}`;
   const url = `${isEncrypted ? "kvss" : "kvs"}://${login}@${hosts.join()}/${name}`;
-  const mongodbUrl = `mongodb://${login}@${mongodbHosts.join()}/${name}${isEncrypted ? "?tls=true" : ""}`;
+  // Given one host, some drivers would stay with it, also after the cluster has grown.
+  const options = [
+    ...(isEncrypted ? ["tls=true"] : []),
+    ...(mongodbHosts.length === 1 ? ["directConnection=false"] : []),
+  ];
+  const query = options.length === 0 ? "" : `?${options.join("&")}`;
+  const mongodbUrl = `mongodb://${login}@${mongodbHosts.join()}/${name}${query}`;
   return {
     database: name,
     user: name,

@@ -21,7 +21,7 @@ import {
   type ScramVerifier,
   saltPassword,
   scramKeys,
-  scramVerifier,
+  sendNewVerifier,
 } from "../../security/scram.ts";
 
 /**
@@ -172,14 +172,13 @@ export class ExecutorUsers implements Users {
 
   async create(name: string, options?: NewUser): Promise<void> {
     const { password, roles: grant, limits, tenant } = NEW_USER.read(options);
-    const verifier = password === undefined ? undefined : await this.#verifier(password);
-    await this.#change({ action: "createUser", name, grant, limits, verifier, tenant });
+    await this.#changeWithPassword({ action: "createUser", name, grant, limits, tenant }, password);
   }
 
   async change(name: string, change: UserChange): Promise<void> {
     const { password, grant, revoke, limits, isDisabled } = USER_CHANGE.read(change);
-    const verifier = password === undefined ? undefined : await this.#verifier(password);
-    await this.#change({ action: "changeUser", name, grant, revoke, limits, isDisabled, verifier });
+    const checked = { action: "changeUser", name, grant, revoke, limits, isDisabled } as const;
+    await this.#changeWithPassword(checked, password);
   }
 
   remove(name: string): Promise<void> {
@@ -200,7 +199,7 @@ export class ExecutorUsers implements Users {
 
   async changePassword(oldPassword: string, newPassword: string): Promise<void> {
     checkPassword(oldPassword);
-    const verifier = await this.#verifier(newPassword);
+    checkPassword(newPassword);
     const [own] = await this.#list("password");
     if (own === undefined) {
       throw protocolError(
@@ -213,8 +212,10 @@ export class ExecutorUsers implements Users {
       hashes,
       await saltPassword(hashes, oldPassword, own),
     );
-    const proof = maskClientKey(hashes, clientKey, { storedKey, verifier });
-    await this.#change({ action: "changePassword", name: own.name, verifier, proof });
+    await sendNewVerifier(hashes, this.#environment.random, newPassword, (verifier) => {
+      const proof = maskClientKey(hashes, clientKey, { storedKey, verifier });
+      return this.#change({ action: "changePassword", name: own.name, verifier, proof });
+    });
   }
 
   setRole(name: string, grants: readonly Grant[]): Promise<void> {
@@ -251,9 +252,13 @@ export class ExecutorUsers implements Users {
     return this.#list("keys");
   }
 
-  #verifier(password: string): Promise<ScramVerifier> {
+  #changeWithPassword(change: AccountChange, password: string | undefined): Promise<void> {
+    if (password === undefined) return this.#change(change);
     checkPassword(password);
-    return scramVerifier(hashesOf(this.#environment), this.#environment.random, password);
+    const environment = this.#environment;
+    return sendNewVerifier(hashesOf(environment), environment.random, password, (verifier) =>
+      this.#change({ ...change, verifier }),
+    );
   }
 
   async #change(given: AccountChange): Promise<void> {
