@@ -8,7 +8,7 @@
  * re2js parses and compiles the pattern, with a group in the place of each lookaround. Only running it is done here.
  */
 import { type Sliced, assert } from "@kvs/env/internal";
-import { classEnd } from "./regex-extended.ts";
+import { classEnd } from "./class-end.ts";
 
 /** Each has one bit for every position of the text. */
 export const LOOKAROUNDS_MAX = 32;
@@ -166,13 +166,13 @@ export class LookaroundRegex {
   }
 
   /** The match that a backtracking search from this position would find. */
-  *find(text: string, holding: Int32Array, from: number): Sliced<Places | undefined> {
+  *find(subject: Subject, from: number): Sliced<Places | undefined> {
     let found: Places | undefined;
     const reached = (at: number, places: Places | undefined): "prefer" => {
       found = places!.with(1, at);
       return "prefer";
     };
-    yield* this.#run(this.#main, { text, holding }, { from, reached, notesPlaces: true });
+    yield* this.#run(this.#main, subject, { from, reached, notesPlaces: true });
     return found;
   }
 
@@ -218,6 +218,8 @@ export class LookaroundRegex {
 interface Subject {
   readonly text: string;
   readonly holding: Int32Array;
+  /** A further position at which the anchor for the end of the text holds. */
+  readonly softEnd?: number | undefined;
 }
 
 /** `prefer` gives up the ways that are less preferred than the one that has arrived, and begins no new one. */
@@ -286,9 +288,14 @@ class Run {
   }
 
   #follow(edge: Edge, places: Places | undefined): void {
-    const [at, { text, holding }, { op, arg }] = [this.#at, this.#subject, edge.instruction];
+    const [at, { text, holding, softEnd }, { op, arg }] = [
+      this.#at,
+      this.#subject,
+      edge.instruction,
+    ];
     if ((holding[at]! & edge.bit) !== edge.bit) return;
-    if (op === Op.EMPTY_WIDTH && (arg & ~contextAt(text, at)) !== 0) return;
+    const soft = at === softEnd ? Context.TEXT_END : 0;
+    if (op === Op.EMPTY_WIDTH && (arg & ~(contextAt(text, at) | soft)) !== 0) return;
     if (op === Op.CAPTURE)
       this.#visit(edge.to, places && Object.assign([...places], { [arg]: at }));
     else if (op < Op.FIRST_RUNE) this.#visit(edge.to, places);

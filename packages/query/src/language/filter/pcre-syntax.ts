@@ -2,27 +2,36 @@
  * Rewrites a pattern from the syntax of MongoDB's engine, PCRE2, into that of RE2, with the same meaning. What RE2 cannot
  * do is passed on, and refused there.
  */
-import { classEnd, stripExtended } from "./regex-extended.ts";
+import { type Piece, type Translation, resolveAnchors } from "./pcre-anchors.ts";
+import { type Range, SCRIPTS } from "./script-extensions.ts";
 
-export interface Translation {
-  readonly pattern: string;
-  /** The pattern has a `$` that also holds before a line feed at the very end, where that of RE2 does not. */
-  readonly hasSoftEnd: boolean;
+/**
+ * The result still needs `expandScripts`.
+ *
+ * @param isLiteral The source of a `RegExp`: `[^]` and `[]` are whole classes, and an unknown escape is its letter.
+ */
+export function translatePcre(source: string, options: string, isLiteral: boolean): Translation {
+  return resolveAnchors(new Translator(source, options, isLiteral).run());
 }
 
-/** @param isLiteral The source of a `RegExp`: `[^]` and `[]` are whole classes, and an unknown escape is its letter. */
-export function translatePcre(source: string, options: string, isLiteral: boolean): Translation {
-  const inline = /^\(\?([ims]*)x([ims]*)\)/u.exec(source);
-  const head = inline === null ? "" : `(?${inline[1]}${inline[2]}:)`.replace(/(?<=[ims]):/u, "");
-  const rest = source.slice(inline?.[0].length);
-  const plain = inline !== null || options.includes("x") ? stripExtended(rest) : rest;
-  return new Translator(head + plain, options, isLiteral).run();
+/**
+ * Replaces each `\p{Extended=…}` of a translation, which stands within a class, by the ranges of its
+ * script. That is the last step, so that these ranges count toward no limit of the pattern.
+ */
+export function expandScripts(pattern: string): string {
+  if (!pattern.includes("{Extended=")) return pattern;
+  return pattern.replaceAll(
+    /\\(?:Q.*?(?:\\E|$)|([pP])\{Extended=(\w+)\}|.)/gsu,
+    (escape: string, letter?: string, name?: string) => {
+      const ranges = name === undefined ? undefined : SCRIPTS.rangesOf(name);
+      if (ranges === undefined) return escape;
+      return spell(letter === "P" ? complement(ranges) : ranges);
+    },
+  );
 }
 
 /** A character, or a set as it is written within a class. */
 type Item = number | { readonly text: string; readonly isUnknown?: true };
-
-type Range = readonly [first: number, last: number];
 
 const HORIZONTAL: readonly Range[] = [
   ...[0x09, 0x20, 0xa0, 0x1680, 0x180e].map((point) => [point, point] as const),
@@ -56,6 +65,7 @@ const CONTROLS: ReadonlyMap<string, number> = new Map(
 /** Escapes that give a character by its number, and the base of that. Those with `u` are JavaScript's. */
 const NUMBERED: readonly (readonly [RegExp, number])[] = [
   [/^\\[xu]\{([\da-fA-F]{1,6})\}/u, 16],
+  [/^\\N\{U\+([\da-fA-F]{1,6})\}/u, 16],
   [/^\\x([\da-fA-F]{1,2})/u, 16],
   [/^\\u([\da-fA-F]{4})/u, 16],
   [/^\\o\{([0-7]{1,7})\}/u, 8],
@@ -64,6 +74,15 @@ const NUMBERED: readonly (readonly [RegExp, number])[] = [
 
 /** Letters that mean something to PCRE2 after a backslash. */
 const KNOWN_ESCAPES = "aAbBcCdDeEfgGhHkKnNopPQrRsStuvVwWxXzZ";
+
+/** Comments, and the ends of quotations that are empty or have not begun. */
+const IGNORED = /^(?:\(\?#[^)]*\)|(?:\\Q)?\\E|\\Q$)/u;
+/** What the option `x` ignores too, outside of classes. */
+const LAYOUT = /^(?:[\t-\r \u0085\u200E\u200F\u2028\u2029]+|#[^\n]*)/u;
+/** A dash at the end of a class stands for itself. */
+const RANGE_DASH = /^-(?!(?:(?:\\Q)?\\E)*\])/u;
+/** Finds every translated atom that could match a line feed, and a few others. */
+const MAY_BE_LINE_FEED = /\n|\\x\{[\da]\}|\[[:^]|\\[DWpP]|\(\?s:/u;
 
 /** The widest range in a negated class whose other cases are looked up. */
 const FOLDED_RANGE_MAX = 256;
@@ -74,7 +93,9 @@ class Translator {
   /** The options in force, for each group that is open. */
   readonly #options: string[];
   #at = 0;
-  #hasSoftEnd = false;
+  readonly #pieces: Piece[] = [];
+  /** Whether a class is being read between `\Q` and `\E`. */
+  #isQuoting = false;
 
   constructor(source: string, options: string, isLiteral: boolean) {
     this.#source = source;
@@ -82,10 +103,12 @@ class Translator {
     this.#isLiteral = isLiteral;
   }
 
-  run(): Translation {
-    let pattern = "";
-    while (this.#at < this.#source.length) pattern += this.#next();
-    return { pattern, hasSoftEnd: this.#hasSoftEnd };
+  run(): Piece[] {
+    while (this.#at < this.#source.length) {
+      const ignored = this.#take(IGNORED) ?? (this.#has("x") ? this.#take(LAYOUT) : undefined);
+      if (ignored === undefined) this.#next();
+    }
+    return this.#pieces;
   }
 
   #has(option: string): boolean {
@@ -99,50 +122,99 @@ class Translator {
     return found;
   }
 
-  #next(): string {
-    const character = this.#source[this.#at]!;
-    if (character === "\\") return this.#escape();
-    if (character === "[") return this.#class();
-    if (character === "(") return this.#group();
-    this.#at++;
-    if (character === ")" && this.#options.length > 1) this.#options.pop();
-    return character === "$" && !this.#has("m") ? this.#softEnd("$") : character;
+  #add(type: Piece["type"], text: string): void {
+    this.#pieces.push({ type, text });
   }
 
-  /** The search for a soft end cuts the line feed off, which would also satisfy a `\z` in the same pattern, or hide it from a lookahead. */
-  #softEnd(end: string): string {
-    if (/\(\?<?[=!]/u.test(this.#source)) return String.raw`(?=\n?\z)`;
-    if (this.#source.includes("\\z")) return String.raw`(?:\n?\z)`;
-    this.#hasSoftEnd = true;
-    return end;
+  #addAtom(text: string, mayBeLineFeed = MAY_BE_LINE_FEED.test(text)): void {
+    this.#pieces.push({ type: "atom", text, mayBeLineFeed });
   }
 
-  #group(): string {
-    if (this.#take(/^\(\?#[^)]*\)/u) !== undefined) return "";
+  #next(): void {
+    const first = this.#source[this.#at]!;
+    if (first === "\\") return this.#escape();
+    if (first === "[") return this.#bracket();
+    if (first === "(") return this.#group();
+    const repeat = this.#take(/^(?:[*+?]|\{\d+(?:,\d*)?\})/u);
+    // RE2 would read a count with a leading zero as text.
+    if (repeat !== undefined) return this.#add("repeat", repeat[0].replaceAll(/\b0+\B/gu, ""));
+    return this.#character(this.#take(/^./su)![0]);
+  }
+
+  #character(character: string): void {
+    switch (character) {
+      case ")":
+        if (this.#options.length > 1) this.#options.pop();
+        return this.#add("close", character);
+      case "|":
+        return this.#add("or", character);
+      case "^":
+        return this.#add(this.#has("m") ? "lineStart" : "other", character);
+      case "$":
+        return this.#add(this.#has("m") ? "other" : "softEnd", character);
+      case ".":
+        return this.#addAtom(character, this.#has("s"));
+      default:
+        // Without its white space, `{1, 2}` would become a repeat.
+        return this.#addAtom(character === "{" ? "\\{" : character);
+    }
+  }
+
+  #group(): void {
     const options = this.#options.at(-1)!;
     const flags = this.#take(/^\(\?([a-zA-Z]*)(?:-([a-zA-Z]+))?([:)])/u);
-    if (flags !== undefined) {
-      const [text, added, removed = "", end] = flags;
-      if (end === ")") this.#options.pop();
-      this.#options.push((options + added!).replaceAll(new RegExp(`[${removed}]`, "gu"), ""));
-      return text;
+    if (flags === undefined) {
+      this.#options.push(options);
+      const [text, name] = this.#take(/^\((?:\?(?:'(\w+)'|<?[=!]|P?<\w+>))?/u)!;
+      this.#add("open", name === undefined ? text : `(?P<${name}>`);
+      return;
     }
-    this.#options.push(options);
-    const named = this.#take(/^\(\?'(\w+)'/u);
-    return named === undefined ? this.#take(/^\(/u)![0] : `(?P<${named[1]}>`;
+    const [, added = "", removed = "", end] = flags;
+    if (end === ")") this.#options.pop();
+    this.#options.push((options + added).replaceAll(new RegExp(`[${removed}]`, "gu"), ""));
+    // RE2 has no option `x`, so it refuses `xx`.
+    const others = `${added.replace("x", "")}-${removed.replace("x", "")}`.replace(/-$/u, "");
+    if (end === ":") this.#add("open", `(?${others}:`);
+    else if (others !== "") this.#add("other", `(?${others})`);
   }
 
-  #escape(): string {
-    const kept = this.#take(/^\\(?:Q.*?(?:\\E|$)|[AbBz -/:-@[-`{-~]|$)/su);
-    if (kept !== undefined) return kept[0];
-    const special = this.#take(/^\\[ENRZ]/u)?.[0];
-    if (special === "\\Z") return this.#softEnd("\\z");
-    if (special === "\\R") return String.raw`(?:\r\n|[${spell(VERTICAL)}])`;
-    if (special !== undefined) return special === "\\N" ? "[^\\n]" : "";
+  #escape(): void {
+    const literal = this.#take(/^\\(?:Q.*?(?:\\E|$)|[ -/:-@[-`{-~]|$)/su);
+    if (literal !== undefined) return this.#addAtom(literal[0]);
+    const assertion = this.#take(/^\\[AbBz]/u);
+    if (assertion !== undefined) return this.#add("other", assertion[0]);
+    const special = this.#take(/^\\(?:[RZ]|N(?!\{U\+))/u)?.[0];
+    if (special === "\\Z") return this.#add("softEnd", "\\z");
+    if (special === "\\R") return this.#lineBreak();
+    if (special === "\\N") return this.#addAtom("[^\\n]", false);
     const item = this.#item();
-    if (typeof item === "number") return spell([[item, item]]);
-    if (item.isUnknown) return item.text;
-    return this.#has("i") ? `(?-i:[${item.text}])` : `[${item.text}]`;
+    if (typeof item === "number") return this.#addAtom(spell([[item, item]]));
+    if (item.isUnknown) return this.#addAtom(item.text);
+    return this.#addAtom(this.#has("i") ? `(?-i:[${item.text}])` : `[${item.text}]`);
+  }
+
+  /** A class, or one of the word boundaries `[[:<:]]` and `[[:>:]]`. */
+  #bracket(): void {
+    const side = this.#take(/^\[\[:([<>]):\]\]/u)?.[1];
+    if (side === undefined) return this.#addAtom(this.#class());
+    this.#add("other", "\\b");
+    return this.#addLookaround(side === "<" ? "(?=" : "(?<=", "(?-i:\\w)");
+  }
+
+  /** `\R` never ends between a carriage return and its line feed. */
+  #lineBreak(): void {
+    this.#add("open", "(?:");
+    this.#addAtom(String.raw`\r\n`, true);
+    this.#add("or", "|");
+    this.#addLookaround("(?!", String.raw`\r\n`);
+    this.#addAtom(`[${spell(VERTICAL)}]`);
+    this.#add("close", ")");
+  }
+
+  #addLookaround(open: string, body: string): void {
+    this.#add("open", open);
+    this.#addAtom(body);
+    this.#add("close", ")");
   }
 
   #item(): Item {
@@ -186,30 +258,41 @@ class Translator {
   #class(): string {
     const whole = this.#isLiteral ? this.#take(/^\[\^?\]/u)?.[0] : undefined;
     if (whole !== undefined) return whole === "[]" ? "[^\\x00-\\x{10ffff}]" : "(?s:.)";
-    const end = classEnd(this.#source, this.#at) - 1;
-    const isNegated = this.#source[this.#at + 1] === "^";
-    if (this.#source[end] !== "]" || end <= this.#at + 1 + Number(isNegated))
-      return this.#take(/^.*/su)![0];
-    this.#at += isNegated ? 2 : 1;
-    const { ranges, sets } = this.#items(end);
-    return spellClass({ ranges, sets, isNegated }, this.#has("i"));
-  }
-
-  /** Reads what a class holds, and its closing bracket at `end`. */
-  #items(end: number): { ranges: Range[]; sets: string } {
+    const isNegated = this.#take(/^\[(?:(?:\\Q)?\\E)*(\^)?/u)![1] !== undefined;
     const ranges: Range[] = [];
     // Each once: the engine takes 0.15 ms for each \p{L} in a class.
     const sets = new Set<string>();
-    while (this.#at < end) {
-      const first = this.#item();
-      const isRange =
-        typeof first === "number" && this.#at + 1 < end && this.#take(/^-/u) !== undefined;
-      const last = isRange ? this.#item() : first;
+    // A "]" in the first place belongs to the class.
+    while (ranges.length + sets.size === 0 || this.#takeInClass(/^\]/u) === undefined) {
+      const first = this.#classItem();
+      const isRange = typeof first === "number" && this.#takeInClass(RANGE_DASH) !== undefined;
+      const last = isRange ? this.#classItem() : first;
+      if (last === undefined) return "["; // RE2 reports the missing bracket
       if (typeof last === "number") ranges.push([first as number, last]);
       else sets.add(isRange ? `${spell([[first, first]])}\\-${last.text}` : last.text);
     }
-    this.#at = end + 1;
-    return { ranges, sets: [...sets].join("") };
+    return spellClass({ ranges, sets: [...sets].join(""), isNegated }, this.#has("i"));
+  }
+
+  /** As `#take`, for a character that has no special meaning within a quotation. */
+  #takeInClass(shape: RegExp): RegExpExecArray | undefined {
+    this.#skipQuoteMarks();
+    return this.#isQuoting ? undefined : this.#take(shape);
+  }
+
+  /** Returns `undefined` at the end of the pattern. */
+  #classItem(): Item | undefined {
+    this.#skipQuoteMarks();
+    if (this.#at === this.#source.length) return undefined;
+    return this.#isQuoting ? this.#take(/^./su)![0].codePointAt(0) : this.#item();
+  }
+
+  #skipQuoteMarks(): void {
+    for (;;) {
+      const mark = this.#take(this.#isQuoting ? /^\\E/u : /^\\[QE]/u);
+      if (mark === undefined) return;
+      this.#isQuoting = mark[0] === "\\Q";
+    }
   }
 }
 
@@ -228,12 +311,13 @@ function spellClass({ ranges, sets, isNegated }: CharacterClass, ignoresCase: bo
 
 /** A property by the name that RE2 has for it. */
 function propertyName(written: string): string {
-  const name = written.replace(
-    /^(?:sc|scx|script|script_?extensions|gc|general_?category) ?[=:] ?/iu,
-    "",
-  );
-  if (name === "L&") return "LC";
-  return name.replaceAll(/(?<=^|_)[a-z]/gu, (letter) => letter.toUpperCase());
+  const [, exact, given] =
+    /^(?:(?:(sc|script|gc|general_?category)|scx|script_?extensions) ?[=:] ?)?(.*)/isu.exec(
+      written,
+    )!;
+  if (given === "L&") return "LC";
+  const name = given!.replaceAll(/(?<=^|_)[a-z]/gu, (letter) => letter.toUpperCase());
+  return exact === undefined && SCRIPTS.rangesOf(name) !== undefined ? `Extended=${name}` : name;
 }
 
 function otherCases(ranges: readonly Range[]): Range[] {

@@ -6,6 +6,7 @@ import { queryError } from "../query-error.ts";
 import { type RegexTest } from "./filter-node.ts";
 import {
   LOOKAROUNDS_MAX,
+  type Lookaround,
   LookaroundRegex,
   type Places,
   type Program,
@@ -13,8 +14,8 @@ import {
 } from "./lookaround.ts";
 import { NativeRegex } from "./native-regex.ts";
 import { badOperand } from "./query-reader.ts";
-import { translatePcre } from "./pcre-syntax.ts";
-import { classEnd } from "./regex-extended.ts";
+import { expandScripts, translatePcre } from "./pcre-syntax.ts";
+import { classEnd } from "./class-end.ts";
 
 /** Characters of a pattern: compiling takes milliseconds at this length. */
 export const REGEX_PATTERN_MAX = 4096;
@@ -157,6 +158,8 @@ export class CompiledRegex {
   readonly #charactersMax: number;
   readonly #hasSoftEnd: boolean;
   readonly #written: RegexTest["written"];
+  /** Finds the matches of a pattern with a soft end, in a text that ends in a line feed. */
+  #ownEngine: LookaroundRegex | undefined;
 
   constructor({ pattern, options, hasSoftEnd = false, written }: RegexTest) {
     this.#hasSoftEnd = hasSoftEnd;
@@ -165,13 +168,7 @@ export class CompiledRegex {
     this.#expression = compile(plain, options);
     const { prog } = this.#expression.re2() as Engine;
     if (lookarounds.length === 0) this.#native = NativeRegex.of(prog);
-    else {
-      const numbers = this.#expression.namedGroups();
-      this.#around = new LookaroundRegex(prog, lookarounds, {
-        count: this.#expression.groupCount(),
-        numberOf: (name) => numbers[name]!,
-      });
-    }
+    else this.#around = this.#newOwnEngine(lookarounds);
     const instructions = this.#expression.programSize();
     this.#charactersMax = Math.floor(REGEX_WORK_MAX / instructions);
     // No cost is below `instructions`, so a text that is tested without a pause is never too long.
@@ -215,21 +212,18 @@ export class CompiledRegex {
   matcher(text: string): Matcher {
     this.#checkLength(text);
     if (this.#around !== undefined) return matcherAround(this.#around, text);
-    const whole = this.#expression.matcher(text);
-    if (!this.#hasLastLineFeed(text)) return whole;
-    const cut = this.#expression.matcher(text.slice(0, -1));
-    let found = whole;
-    return {
-      find(from) {
-        const [isInWhole, isInCut] = [whole.find(from), from < text.length && cut.find(from)];
-        found = isInCut && (!isInWhole || cut.start() < whole.start()) ? cut : whole;
-        return isInWhole || isInCut;
-      },
-      start: () => found.start(),
-      end: () => found.end(),
-      groupCount: () => found.groupCount(),
-      group: (group) => found.group(group),
-    };
+    if (!this.#hasLastLineFeed(text)) return this.#expression.matcher(text);
+    // Two searches, as in `test`, could not tell which of their matches the pattern prefers.
+    return matcherAround((this.#ownEngine ??= this.#newOwnEngine([])), text, text.length - 1);
+  }
+
+  #newOwnEngine(lookarounds: readonly Lookaround[]): LookaroundRegex {
+    const { prog } = this.#expression.re2() as Engine;
+    const numbers = this.#expression.namedGroups();
+    return new LookaroundRegex(prog, lookarounds, {
+      count: this.#expression.groupCount(),
+      numberOf: (name) => numbers[name]!,
+    });
   }
 
   /** As `test`, with pauses within the text. */
@@ -269,7 +263,7 @@ export interface Matcher {
   group(group: number): string | null;
 }
 
-function matcherAround(regex: LookaroundRegex, text: string): Matcher {
+function matcherAround(regex: LookaroundRegex, text: string, softEnd?: number): Matcher {
   if (regex.hasHiddenGroup)
     throw badRegex(
       "regex",
@@ -279,7 +273,7 @@ function matcherAround(regex: LookaroundRegex, text: string): Matcher {
   const holding = atOnce(regex.holdingIn(text));
   let found: Places | undefined;
   return {
-    find: (from) => (found = atOnce(regex.find(text, holding, from))) !== undefined,
+    find: (from) => (found = atOnce(regex.find({ text, holding, softEnd }, from))) !== undefined,
     start: () => found![0]!,
     end: () => found![1]!,
     groupCount: () => regex.groups.length,
@@ -390,7 +384,7 @@ function compile(pattern: string, options: string): RE2JS {
   if (options.includes("i")) flags |= RE2JS.CASE_INSENSITIVE;
   if (options.includes("m")) flags |= RE2JS.MULTILINE;
   if (options.includes("s")) flags |= RE2JS.DOTALL;
-  return RE2JS.compile(pattern, flags);
+  return RE2JS.compile(expandScripts(pattern), flags);
 }
 
 function sortedOptions(options: string): string {

@@ -1,5 +1,5 @@
 import { type Steps } from "@kvs/env/internal";
-import { classEnd } from "../filter/regex-extended.ts";
+import { classEnd } from "../filter/class-end.ts";
 import { CompiledRegex, fromPattern, fromRegExp } from "../filter/regular-expression.ts";
 import { queryError } from "../query-error.ts";
 import { type Validation } from "./validation.ts";

@@ -9,7 +9,6 @@ import {
   REGEX_WORK_MAX,
   fromPattern,
 } from "../../../src/language/filter/regular-expression.ts";
-import { stripExtended } from "../../../src/language/filter/regex-extended.ts";
 
 function isFound(pattern: string | RegExp, text: string, options?: string): boolean {
   const operand =
@@ -117,15 +116,22 @@ test("options are i, m, s, x and u", () => {
 });
 
 test("the option x leaves classes, escapes and quotations alone", () => {
-  expect(stripExtended("a b\t\n c # rest")).toBe("abc");
-  expect(stripExtended("a#x\nb")).toBe("ab");
-  expect(stripExtended("[ #] \\  \\# b")).toBe("[ #]\\ \\#b");
-  expect(stripExtended("[] #]x y")).toBe("[] #]xy");
-  expect(stripExtended("[^] ] y")).toBe("[^] ]y");
-  expect(stripExtended("[[:space:] ] y [\\] ] z")).toBe("[[:space:] ]y[\\] ]z");
-  expect(stripExtended("\\Qa b # c\\E d")).toBe("\\Qa b # c\\Ed");
-  expect(stripExtended("a \\")).toBe("a\\");
-  expect(stripExtended("[ a")).toBe("[ a");
+  for (const [pattern, text] of [
+    ["a b\t\n c $ # rest", "abc"],
+    ["a#x\nb", "ab"],
+    ["[ #] \\  \\# b", "  #b"],
+    ["[] #]x y", " xy"],
+    ["[^] ] y", "ay"],
+    ["[[:space:]#] y [\\] ] z", "#y z"],
+    ["\\Qa b # c\\E d", "a b # cd"],
+  ] as const) {
+    expect([isFound(`^${pattern}`, text, "x"), isFound(`^${pattern}`, text)]).toEqual([
+      true,
+      false,
+    ]);
+  }
+  expect(problem("(?x)a \\")).toContain("trailing backslash");
+  expect(problem("(?x)[ a")).toContain("missing closing ]");
 });
 
 test("simple patterns find what JavaScript's own engine finds", async () => {
