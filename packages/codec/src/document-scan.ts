@@ -38,8 +38,12 @@ export function checkMeasuring(bytes: Uint8Array, lengths: ContainerLengths | un
  * `checkDocument` over as many turns as it takes: 16 MiB may hold as many values, and these take a second.
  * The bytes stay unchanged meanwhile.
  */
-export async function checkDocumentInTurns(bytes: Uint8Array, turns: Turns): Promise<void> {
-  const check = new DocumentCheck(bytes);
+export async function checkDocumentInTurns(
+  bytes: Uint8Array,
+  turns: Turns,
+  limits?: DocumentLimits,
+): Promise<void> {
+  const check = new DocumentCheck(bytes, limits);
   while (!check.run(SLICE_VALUES)) await turns.wait();
 }
 

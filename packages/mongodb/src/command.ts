@@ -3,8 +3,8 @@
  *
  *   stream ─▶ message ─▶ connection (hello, login) ─▶ sessions (transactions, repeated writes) ─▶ handler ─▶ executor
  */
-import type { DocumentValue } from "@kvs/codec";
-import { type CancelSignal, type Soon } from "@kvs/env";
+import type { DocumentValue, Turns } from "@kvs/codec";
+import type { CancelSignal, ErrorDetails, KvsError, Soon } from "@kvs/env";
 import type { DatabaseExecutor, Executor, GatewayClient, RequestContext } from "@kvs/protocol";
 
 export interface Command {
@@ -53,6 +53,21 @@ export interface CommandBody {
   stored(name: string): Uint8Array | undefined;
   /** The documents of an array or a document sequence, each in the stored encoding. */
   list(name: string): readonly Uint8Array[] | undefined;
+  /** As `list`, for the statements of a write. A statement that KVS cannot convert does not fail the others. */
+  statements?(name: string, turns: Turns): Soon<readonly (Uint8Array | Refusal)[]> | undefined;
+}
+
+/** Why a statement could not be converted. It is no `Error`, because one command can have 100,000. */
+export class Refusal {
+  readonly code: string;
+  readonly message: string;
+  readonly details: ErrorDetails;
+
+  constructor({ code, message, details }: KvsError) {
+    this.code = code;
+    this.message = message;
+    this.details = details;
+  }
 }
 
 /** A use of a database, which may outlive the connection that opened it, as cursors and transactions do. */

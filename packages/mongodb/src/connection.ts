@@ -2,7 +2,7 @@
  * One connection of a driver: it reads a message, answers it, and reads the next.
  *
  * 1. The first message is short, and so is each before a login. HTTP and TLS read as long messages, and end the connection.
- * 2. Before a login only the commands of `OWN` are answered, and `ping`. None of them reaches a database.
+ * 2. Before a login only the commands of `OWN` are answered, `ping` and `buildInfo`. None of them reaches a database.
  * 3. Once the client has gone, its command is cancelled. Commands that want no answer are still executed: drivers hang up
  *    right after them.
  * 4. Greetings and logins are never answered compressed, which would let lengths tell of secrets.
@@ -30,6 +30,7 @@ import { batchIn } from "./commands/cursors.ts";
 import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";
 import { TrackedCommand } from "./commands/operations.ts";
+import { buildInfo } from "./commands/server-facts.ts";
 import type { Arrival } from "./commands/stream-starts.ts";
 import type { CommitDelay } from "./commit-delay.ts";
 import type { FailPoints, Sender } from "./fail-points.ts";
@@ -74,6 +75,16 @@ export const OWN: ReadonlySet<string> = new Set([
   "whatsmyuri",
 ]);
 const HELLOS: ReadonlySet<string> = new Set(["hello", "isMaster", "ismaster"]);
+/** The Java driver up to 4.2 sends one of these before it logs in. */
+const BUILD_INFOS: ReadonlySet<string> = new Set(["buildInfo", "buildinfo"]);
+/** The commands that MongoDB accepts as OP_QUERY. The C# driver always logs in that way. */
+const LEGACY: ReadonlySet<string> = new Set([
+  ...HELLOS,
+  ...BUILD_INFOS,
+  "saslStart",
+  "saslContinue",
+  "authenticate",
+]);
 
 /** All other commands are `work`. */
 const KINDS: ReadonlyMap<string, GatewayCommandKind> = new Map([
@@ -171,7 +182,8 @@ export class Connection {
 
   async #handle(sent: Request): Promise<void> {
     const name = sent.body.names[0] ?? "";
-    const isOwn = OWN.has(name) || (name === "ping" && this.#client.isStranger);
+    const isOwn =
+      OWN.has(name) || (this.#client.isStranger && (name === "ping" || BUILD_INFOS.has(name)));
     const request = isOwn ? asOwn(sent) : sent;
     const reply = await this.#execute(request, name, isOwn);
     const sending = request.wantsAnswer ? this.#send(request, this.#withVersion(reply)) : undefined;
@@ -315,6 +327,7 @@ export class Connection {
     if (name === "authenticate") return login.authenticate(members);
     if (name === "logout") return login.logout();
     if (name === "connectionStatus") return login.connectionStatus(members);
+    if (BUILD_INFOS.has(name)) return buildInfo();
     const { host, port } = this.#client.remote;
     return name === "whatsmyuri" ? { you: `${host}:${port}` } : {};
   }
@@ -381,7 +394,7 @@ function asOwn(sent: Request): Request {
 function checkRequest({ refusal, database, isLegacy }: Request, name: string): void {
   if (refusal !== undefined) throw refusal;
   if (database.length > DATABASE_CHARACTERS_MAX) checkDatabaseName(database);
-  if (!isLegacy || HELLOS.has(name)) return;
-  const message = "only hello and isMaster can be sent as OP_QUERY; upgrade the driver";
+  if (!isLegacy || LEGACY.has(name)) return;
+  const message = "only handshake and login commands can be sent as OP_QUERY; upgrade the driver";
   throw mongoError("UnsupportedOpQueryCommand", message);
 }

@@ -1,12 +1,19 @@
 import { type Environment, KvsError } from "@kvs/env";
 import { ReplicatedNode, Server } from "@kvs/server";
-import { type Document, Long, serialize } from "bson";
+import { type Document, Long } from "bson";
 import { MongoClient } from "mongodb";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, test } from "vitest";
 import { Gateway } from "../src/gateway.ts";
-import { EXHAUST_ALLOWED, MORE_TO_COME, RawClient, metric, until } from "./raw-client.ts";
+import {
+  EXHAUST_ALLOWED,
+  MORE_TO_COME,
+  RawClient,
+  legacyQuery,
+  metric,
+  until,
+} from "./raw-client.ts";
 import { SMALL_STORE, memoryEnvironment, startGateway } from "./world.ts";
 
 test("a driver takes a server with the name of a set for its primary", async () => {
@@ -55,19 +62,12 @@ test("the advertised address is the one that drivers are told", async () => {
   expect(hello).toMatchObject({ setName: "kvs", hosts: ["db.example:1234"] });
 });
 
-test("OP_QUERY serves isMaster, and nothing else", async () => {
+test("OP_QUERY serves isMaster, and no ordinary command", async () => {
   await using world = await startGateway();
   const client = await RawClient.silent(world);
-  const query = (command: Document): Buffer => {
-    const parts = [Buffer.alloc(20), Buffer.from("admin.$cmd\0"), Buffer.alloc(8)];
-    const bytes = Buffer.concat([...parts, serialize(command)]);
-    bytes.writeInt32LE(bytes.length, 0);
-    bytes.writeInt32LE(2004, 12);
-    return bytes;
-  };
 
-  const greeting = await client.ask(query({ isMaster: 1, helloOk: true }));
-  const refusal = await client.ask(query({ listDatabases: 1 }));
+  const greeting = await client.ask(legacyQuery({ isMaster: 1, helloOk: true }));
+  const refusal = await client.ask(legacyQuery({ listDatabases: 1 }));
 
   expect(greeting).toMatchObject({ ismaster: true, helloOk: true, ok: 1 });
   expect([client.operation, refusal["codeName"]]).toEqual([1, "UnsupportedOpQueryCommand"]);

@@ -25,6 +25,17 @@ export function message(command: Document, flags = 0): Buffer {
   return Buffer.concat([head, body]);
 }
 
+/** An OP_QUERY that allows a secondary and asks for one document, as drivers send their commands. */
+export function legacyQuery(command: Document, database = "admin"): Buffer {
+  const counts = Buffer.of(0, 0, 0, 0, 255, 255, 255, 255);
+  const namespace = Buffer.from(`${database}.$cmd\0`);
+  const bytes = Buffer.concat([Buffer.alloc(20), namespace, counts, serialize(command)]);
+  bytes.writeInt32LE(bytes.length, 0);
+  bytes.writeInt32LE(2004, 12);
+  bytes.writeInt32LE(4, 16);
+  return bytes;
+}
+
 /** A connection that sends what a driver would not. */
 export class RawClient {
   readonly socket: Socket;
@@ -32,6 +43,7 @@ export class RawClient {
   /** Of the last answer. */
   operation = 0;
   flags = 0;
+  body: Buffer = Buffer.alloc(0);
   readonly #environment: Environment;
   #received = Buffer.alloc(0);
   #wake: (() => void) | undefined;
@@ -78,7 +90,8 @@ export class RawClient {
     this.#received = this.#received.subarray(bytes.length);
     this.operation = bytes.readInt32LE(12);
     this.flags = bytes.readInt32LE(16);
-    return deserialize(bytes.subarray(this.operation === 1 ? 36 : 21));
+    this.body = bytes.subarray(this.operation === 1 ? 36 : 21);
+    return deserialize(this.body);
   }
 
   /** The answer to the proof, or the refusal of the first step. */

@@ -14,11 +14,12 @@ import {
   type FoundDocument,
   type Modification,
   type ModifyAnswer,
+  type OperationError,
   afterParts,
   checkDatabaseName,
 } from "@kvs/protocol/internal";
-import type { Command, Reply, Scope } from "../command.ts";
-import { commit, toldError } from "./commit.ts";
+import { type Command, Refusal, type Reply, type Scope } from "../command.ts";
+import { commit, errorOf, toldError } from "./commit.ts";
 import type { Cursors } from "./cursors.ts";
 import { errorMembers, mongoError } from "./errors.ts";
 import { Members, membersOf, batchSizeOf } from "./members.ts";
@@ -83,6 +84,12 @@ export async function bulkWrite(
   const results = new Results(isVerbose);
   try {
     for (const run of runs) {
+      if (!("operations" in run)) {
+        results.addError(run, run.index);
+        if (onError === "stop") break;
+        await turns.wait();
+        continue;
+      }
       const { namespace, operations, from } = run;
       if (command.signal.aborted) throw mongoError("Interrupted", "bulkWrite was cancelled");
       const { database, collection } = namespace;
@@ -110,17 +117,27 @@ export async function bulkWrite(
   }
 }
 
-async function runsOf(command: Command, writes: Writes, isVerbose: boolean): Promise<Run[]> {
+/** A statement that could not be converted stands between the runs, as its error. */
+async function runsOf(
+  command: Command,
+  writes: Writes,
+  isVerbose: boolean,
+): Promise<(Run | OperationError)[]> {
   const members = membersOf(command);
   const namespaces = await writes.readList(command, "nsInfo", namespaceOf);
-  const runs: Run[] = [];
-  await writes.readList(command, "ops", (bytes, at) => {
+  const runs: (Run | OperationError)[] = [];
+  let last: Run | undefined;
+  await writes.readStatements(command, "ops", (bytes, at) => {
+    if (bytes instanceof Refusal) {
+      runs.push(errorOf(bytes, at));
+      last = undefined;
+      return;
+    }
     const { kind, statement, namespace } = entryOf(bytes, at, namespaces);
     const operation = operationOf(kind, statement, members, writes);
-    const last = runs.at(-1);
     const mayJoin = !isVerbose || (kind === "insert" && last?.operations[0]!.type === "insert");
     if (mayJoin && last?.namespace === namespace) last.operations.push(operation);
-    else runs.push({ namespace, from: at, operations: [operation] });
+    else runs.push((last = { namespace, from: at, operations: [operation] }));
   });
   return runs;
 }
@@ -198,19 +215,22 @@ class Results {
   }
 
   async add(run: Run, answer: ModifyAnswer, stops: boolean, turns: Turns): Promise<void> {
-    const { totals } = this;
     const { database, collection } = run.namespace;
     this.#count(answer);
     const errors = new Map(answer.errors?.map((error) => [error.index, error]));
     for (const [at, { type }] of run.operations.entries()) {
       const [error, idx] = [errors.get(at), run.from + at];
       if (error !== undefined) {
-        const told = errorMembers(toldError(error, totals.nErrors++), `${database}.${collection}`);
-        this.#push({ ok: FAILED, idx, ...storable(told), n: 0 });
+        this.addError(error, idx, `${database}.${collection}`);
         if (stops) return;
       } else if (this.#isVerbose) this.#push({ ok: OK, idx, ...resultOf(type, answer) });
       if (at % 256 === 0) await turns.wait();
     }
+  }
+
+  addError(error: OperationError, idx: number, namespace?: string): void {
+    const told = errorMembers(toldError(error, this.totals.nErrors++), namespace);
+    this.#push({ ok: FAILED, idx, ...storable(told), n: 0 });
   }
 
   #count({ matched = 0, modified = 0, deleted = 0, inserted, upserted }: ModifyAnswer): void {

@@ -21,7 +21,7 @@ import {
   afterParts,
   cutsAfter,
 } from "@kvs/protocol/internal";
-import type { Scope } from "../command.ts";
+import { Refusal, type Scope } from "../command.ts";
 
 /** A retry may reach a node of another release, so these two never change. */
 const PART_STATEMENTS = 1000;
@@ -39,6 +39,50 @@ export function commit(scope: Scope, request: ModifyRequest, offset = 0): Promis
     modifyOrCut(scope, part, offset + from, nameOfPart(offset + from));
   const ends = endsOfParts(request.operations);
   return ends.length === 1 ? write(whole, 0) : writeParts(whole, ends, write);
+}
+
+/** As `commit`, for a list in which some statements were refused. Each of those becomes an error at its position. */
+export function commitStatements(
+  scope: Scope,
+  request: Omit<ModifyRequest, "operations">,
+  statements: readonly (Modification | Refusal)[],
+): Promise<ModifyAnswer> {
+  const first = statements.findIndex((each) => each instanceof Refusal);
+  if (first < 0) return commit(scope, { ...request, operations: statements as Modification[] });
+  const reached = request.onError === "stop" ? statements.slice(0, first + 1) : statements;
+  return commitAroundRefusals(scope, request, reached);
+}
+
+async function commitAroundRefusals(
+  scope: Scope,
+  request: Omit<ModifyRequest, "operations">,
+  statements: readonly (Modification | Refusal)[],
+): Promise<ModifyAnswer> {
+  const operations: Modification[] = [];
+  const positions: number[] = [];
+  const refused: OperationError[] = [];
+  for (const [index, statement] of statements.entries()) {
+    if (statement instanceof Refusal) refused.push(errorOf(statement, index));
+    else {
+      operations.push(statement);
+      positions.push(index);
+    }
+  }
+  const answer = operations.length === 0 ? {} : await commit(scope, { ...request, operations });
+  const failed = answer.errors?.map((each) => ({ ...each, index: positions[each.index]! })) ?? [];
+  const errors = [...failed, ...refused].toSorted((left, right) => left.index - right.index);
+  const reposition = ([index, id]: PlacedId): PlacedId => [positions[index]!, id];
+  return {
+    ...answer,
+    inserted: answer.inserted?.map(reposition),
+    upserted: answer.upserted?.map(reposition),
+    errors: request.onError === "stop" ? errors.slice(0, 1) : errors.map(toldError),
+  };
+}
+
+/** The error of a refused statement at this position of its list. */
+export function errorOf({ code, message, details }: Refusal, index: number): OperationError {
+  return { index, code, message, details };
 }
 
 /** The database's own advice names an option that drivers do not have. */

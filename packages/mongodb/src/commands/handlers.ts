@@ -57,7 +57,7 @@ const GENERAL =
 const LIST_OF_WRITES = "ordered bypassDocumentValidation bypassEmptyTsReplacement";
 const VALIDATOR = "validator validationLevel validationAction changeStreamPreAndPostImages";
 
-/** The further members of each command. One that is not listed here takes any, and reads none. */
+/** The further members of each command. One that is not listed here ignores those that it does not read, as in MongoDB. */
 const MEMBERS: Readonly<Record<string, string>> = {
   insert: `documents ${LIST_OF_WRITES}`,
   update: `updates let ${LIST_OF_WRITES}`,
@@ -95,8 +95,6 @@ const MEMBERS: Readonly<Record<string, string>> = {
   dropSearchIndex: "id name",
   listSearchIndexes: "id name",
   applyOps: "bypassDocumentValidation allowAtomic",
-  filemd5: "root",
-  validate: "full background metadata checkBSONConformance repair fixMultikey",
   profile: "slowms sampleRate filter",
   usersInfo: "showCredentials showCustomData showPrivileges showAuthenticationRestrictions filter",
   dbStats: "scale freeStorage",

@@ -9,9 +9,9 @@ import {
 } from "@kvs/codec/internal";
 import { type Environment, type Soon, TurnBudget } from "@kvs/env";
 import { type Modification, type ModifyAnswer, type ModifyRequest } from "@kvs/protocol";
-import type { Command, Reply, Scope } from "../command.ts";
+import { type Command, Refusal, type Reply, type Scope } from "../command.ts";
 import { foundSoon } from "../wire/bson.ts";
-import { commit } from "./commit.ts";
+import { commitStatements } from "./commit.ts";
 import { errorMembers, inNamespace, mongoError } from "./errors.ts";
 import { Members, collectionOf, documentFrom, firstName, membersOf } from "./members.ts";
 import { ObjectIds } from "./object-ids.ts";
@@ -134,20 +134,41 @@ export class Writes {
     name: string,
     read: (entry: Uint8Array, at: number) => T,
   ): Soon<T[]> {
+    return this.#read(command, name, command.body.list(name), read);
+  }
+
+  /** As `readList`, where an entry that could not be converted fails alone. */
+  readStatements<T>(
+    command: Command,
+    name: string,
+    read: (entry: Uint8Array | Refusal, at: number) => T,
+  ): Soon<T[]> {
+    const given = command.body.statements?.(name, this.#turns);
+    return given instanceof Promise
+      ? given.then((entries) => this.#read(command, name, entries, read))
+      : this.#read(command, name, given, read);
+  }
+
+  #read<Entry, T>(
+    command: Command,
+    name: string,
+    given: readonly Entry[] | undefined,
+    read: (entry: Entry, at: number) => T,
+  ): Soon<T[]> {
     const members = membersOf(command);
-    const entries = command.body.list(name) ?? members.array(name) ?? members.missing(name);
+    const entries = given ?? members.array(name) ?? members.missing(name);
     if (entries.length === 0)
       throw mongoError("InvalidLength", `${command.name}.${name} must have at least one entry`);
     if (name !== "documents") checkShared(members, entries.length);
-    const list = entries as readonly Uint8Array[];
+    const list = entries as readonly Entry[];
     return list.length < SLICE_STATEMENTS
       ? list.map((entry, at) => read(entry, at))
       : this.#readInTurns(list, read);
   }
 
-  async #readInTurns<T>(
-    entries: readonly Uint8Array[],
-    read: (entry: Uint8Array, at: number) => T,
+  async #readInTurns<Entry, T>(
+    entries: readonly Entry[],
+    read: (entry: Entry, at: number) => T,
   ): Promise<T[]> {
     const list: T[] = [];
     for (const entry of entries) {
@@ -162,11 +183,13 @@ export class Writes {
     name: string,
     operationOf: (statement: Uint8Array) => Modification,
   ): Promise<ModifyAnswer> {
-    const reading = this.readList(command, name, operationOf);
-    const operations = reading instanceof Promise ? await reading : reading;
-    const request = requestOf(command, operations, onErrorOf(membersOf(command), scope));
+    const reading = this.readStatements(command, name, (entry) =>
+      entry instanceof Refusal ? entry : operationOf(entry),
+    );
+    const statements = reading instanceof Promise ? await reading : reading;
+    const request = requestOf(command, [], onErrorOf(membersOf(command), scope));
     try {
-      return await commit(scope, request);
+      return await commitStatements(scope, request, statements);
     } catch (error) {
       throw inNamespace(error, `${command.database}.${request.collection}`);
     }

@@ -49,6 +49,13 @@ export interface BsonValue {
 const SLICE_VALUES = 4096;
 /** MongoDB allows 16 KiB beside a largest document, for the statement around it. */
 const VALUE_MAX_BYTES = DOCUMENT_MAX_BYTES + (16 << 10);
+const DOCUMENT_LIMITS = { maxBytes: DOCUMENT_MAX_BYTES, depthMax: DOCUMENT_DEPTH_MAX };
+/**
+ * A statement may contain a document of the greatest size and depth, as in
+ * `{u: {$set: {…}}}`. The database checks the documents that it stores.
+ */
+const STATEMENT_LIMITS = { maxBytes: VALUE_MAX_BYTES, depthMax: DOCUMENT_DEPTH_MAX + 2 };
+const STATEMENT_MEMBERS: ReadonlySet<string | undefined> = new Set(["updates", "ops", "update"]);
 
 const REFUSED_TYPES: ReadonlyMap<number, string> = new Map([
   [Bson.UNDEFINED, "undefined; use null instead"],
@@ -85,6 +92,7 @@ export class BsonConverter {
   readonly #ownWriter: ByteWriter | undefined;
   #writer: ByteWriter;
   #root: BsonValue | undefined;
+  #limits = DOCUMENT_LIMITS;
   #open: Open[] = [];
   #at = 0;
 
@@ -103,7 +111,7 @@ export class BsonConverter {
     this.#run(Number.POSITIVE_INFINITY);
     const stored = this.#writer.view(start);
     try {
-      checkDocument(stored);
+      checkDocument(stored, this.#limits);
     } catch (error) {
       throw this.#located(error, stored);
     }
@@ -116,7 +124,7 @@ export class BsonConverter {
     while (!this.#run(SLICE_VALUES)) await turns.wait();
     const stored = this.#writer.view(start);
     try {
-      await checkDocumentInTurns(stored, turns);
+      await checkDocumentInTurns(stored, turns, this.#limits);
     } catch (error) {
       throw this.#located(error, stored);
     }
@@ -125,6 +133,7 @@ export class BsonConverter {
 
   #begin(value: BsonValue): number {
     this.#root = value;
+    this.#limits = STATEMENT_MEMBERS.has(value.member) ? STATEMENT_LIMITS : DOCUMENT_LIMITS;
     if (this.#open.length > 0) this.#open = [];
     if (value.to - value.from > VALUE_MAX_BYTES) throw this.#tooLarge();
     this.#writer = this.#ownWriter ?? sharedWriter.withRoom(value.to - value.from + 1);
@@ -209,7 +218,7 @@ export class BsonConverter {
   }
 
   #enter(isArray: boolean, from: number, to: number): void {
-    if (this.#open.length >= DOCUMENT_DEPTH_MAX) {
+    if (this.#open.length >= this.#limits.depthMax) {
       const problem = `is nested more than ${DOCUMENT_DEPTH_MAX} levels deep; flatten it`;
       throw this.#error("CODEC_TOO_DEEP", problem);
     }

@@ -6,10 +6,11 @@ import {
   isUtf8,
   readName,
 } from "@kvs/codec/internal";
-import { KvsError, isKvsError } from "@kvs/env";
-import { type CommandBody } from "../command.ts";
+import { KvsError, type Soon, isKvsError, withoutCode } from "@kvs/env/internal";
+import { type CommandBody, Refusal } from "../command.ts";
 import { BsonConverter, type BsonValue } from "./bson-converter.ts";
 import { Bson, conversionError, readInt32, textEnd, valueEnd } from "./bson-element.ts";
+import { rewriteInstructions } from "./rewrite-instructions.ts";
 
 /** No command of MongoDB has a tenth as many. */
 const MEMBERS_MAX = 1024;
@@ -33,11 +34,13 @@ const STATEMENTS: ReadonlySet<string> = new Set([
 const SHORT_BYTES: number = 16 << 10;
 /** The longest member that is given in another form than `prepare` has made. The 10,000 ids of an `endSessions` fit. */
 const UNPREPARED_BYTES_MAX: number = 512 << 10;
+/** A conversion that fails takes some 40 µs, with the rewriting or the refusal that follows it. */
+const FAILURES_AT_ONCE = 64;
 
 interface Member extends BsonValue {
   readonly member: string;
   stored: Uint8Array | undefined;
-  list: readonly Uint8Array[] | undefined;
+  list: readonly (Uint8Array | Refusal)[] | undefined;
   /** Why `prepare` could not convert it. */
   error: KvsError | undefined;
 }
@@ -61,6 +64,7 @@ export class MessageBody implements CommandBody {
   /** The names once more, if they are many. */
   #manyNames: Set<string> | undefined;
   #addedCount = 0;
+  #failureCount = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
@@ -124,22 +128,56 @@ export class MessageBody implements CommandBody {
     const member = this.#member(name);
     if (member === undefined) return undefined;
     member.stored ??=
-      member.type === SEQUENCE
-        ? encodeDocument(this.value(name)!)
-        : this.#converter.convert(member);
+      member.type === SEQUENCE ? encodeDocument(this.value(name)!) : this.#convert(member);
     return member.stored;
   }
 
   /** `undefined` also if the member is no array. The elements of an array may be of any type. */
   list(name: string): readonly Uint8Array[] | undefined {
+    const member = this.#listMember(name);
+    if (member === undefined) return undefined;
+    const list = (member.list ??= this.#listAtOnce(member));
+    if (list === undefined) {
+      const problem = `has more than ${FAILURES_AT_ONCE} elements that cannot be stored as they are`;
+      throw conversionError("CODEC_TOO_LARGE", [name], problem);
+    }
+    const refusal = list.find((each) => each instanceof Refusal);
+    if (refusal === undefined) return list as readonly Uint8Array[];
+    const { code, details } = refusal;
+    throw new KvsError(code, withoutCode(refusal), { outcome: "none", details });
+  }
+
+  statements(name: string, turns: Turns): Soon<readonly (Uint8Array | Refusal)[]> | undefined {
+    const member = this.#listMember(name);
+    if (member === undefined) return undefined;
+    return (member.list ??= this.#listAtOnce(member)) ?? this.#listSlowly(member, turns);
+  }
+
+  #listMember(name: string): Member | undefined {
     const member = this.#member(name);
-    if (member?.type !== SEQUENCE && member?.type !== Bson.ARRAY) return undefined;
-    if (member.list !== undefined) return member.list;
+    return member?.type === SEQUENCE || member?.type === Bson.ARRAY ? member : undefined;
+  }
+
+  /** Returns `undefined` if too many conversions fail for one turn. */
+  #listAtOnce(member: Member): (Uint8Array | Refusal)[] | undefined {
     requireShort(member);
-    const list: Uint8Array[] = [];
-    for (let each = this.#after(member); each !== undefined; each = this.#after(member, each))
-      list.push(this.#converter.convert(each));
-    return (member.list = list);
+    const failuresMax = this.#failureCount + FAILURES_AT_ONCE;
+    const list: (Uint8Array | Refusal)[] = [];
+    for (let each = this.#after(member); each !== undefined; each = this.#after(member, each)) {
+      list.push(this.#convertOrRefuse(each));
+      if (this.#failureCount > failuresMax) return undefined;
+    }
+    return list;
+  }
+
+  /** Pauses only between elements, because `currentOp` may use the converter during a pause. */
+  async #listSlowly(member: Member, turns: Turns): Promise<(Uint8Array | Refusal)[]> {
+    const list: (Uint8Array | Refusal)[] = [];
+    for (let each = this.#after(member); each !== undefined; each = this.#after(member, each)) {
+      list.push(this.#convertOrRefuse(each));
+      await turns.wait();
+    }
+    return list;
   }
 
   /** Converts the long members over as many turns as it takes, so that asking for them takes no time. */
@@ -150,7 +188,7 @@ export class MessageBody implements CommandBody {
       await turns.wait();
       try {
         if (isList) member.list = await this.#listInTurns(member, turns);
-        else member.stored = await this.#converter.convertInTurns(member, turns);
+        else member.stored = await this.#convertInTurns(member, turns);
       } catch (error) {
         if (!isKvsError(error)) throw error;
         member.error = error;
@@ -158,18 +196,56 @@ export class MessageBody implements CommandBody {
     }
   }
 
-  async #listInTurns(member: Member, turns: Turns): Promise<Uint8Array[]> {
-    const list: Uint8Array[] = [];
+  async #listInTurns(member: Member, turns: Turns): Promise<(Uint8Array | Refusal)[]> {
+    const list: (Uint8Array | Refusal)[] = [];
     let sliceFrom = member.from;
     for (let each = this.#after(member); each !== undefined; each = this.#after(member, each)) {
-      if (each.to - sliceFrom <= SHORT_BYTES) list.push(this.#converter.convert(each));
+      const failureCount = this.#failureCount;
+      if (each.to - sliceFrom <= SHORT_BYTES) list.push(this.#convertOrRefuse(each));
       else {
         await turns.wait();
-        list.push(await this.#converter.convertInTurns(each, turns));
+        list.push(await this.#convertInTurns(each, turns).catch(refusalOf));
         sliceFrom = each.to;
       }
+      if (this.#failureCount > failureCount) await turns.wait();
     }
     return list;
+  }
+
+  #convertOrRefuse(element: Element): Uint8Array | Refusal {
+    try {
+      return this.#convert(element);
+    } catch (error) {
+      return refusalOf(error);
+    }
+  }
+
+  #convert(value: Member | Element): Uint8Array {
+    try {
+      return this.#converter.convert(value);
+    } catch (error) {
+      const bson = this.#rewrite(value, error);
+      return new BsonConverter(bson).convert({ ...value, from: 0, to: bson.length });
+    }
+  }
+
+  async #convertInTurns(value: Member | Element, turns: Turns): Promise<Uint8Array> {
+    try {
+      return await this.#converter.convertInTurns(value, turns);
+    } catch (error) {
+      await turns.wait();
+      const bson = this.#rewrite(value, error);
+      return new BsonConverter(bson).convertInTurns({ ...value, from: 0, to: bson.length }, turns);
+    }
+  }
+
+  /** Returns other BSON for a value whose conversion has failed, or throws the error of that conversion. */
+  #rewrite(value: Member | Element, error: unknown): Uint8Array {
+    this.#failureCount++;
+    if (!isKvsError(error, "CODEC_DUPLICATE_NAME", "CODEC_OUT_OF_RANGE")) throw error;
+    const bson = rewriteInstructions(this.#bytes, value);
+    if (bson === undefined) throw error;
+    return bson;
   }
 
   /** The element of a list that follows another, or its first. */
@@ -237,6 +313,12 @@ export class MessageBody implements CommandBody {
       error: undefined,
     });
   }
+}
+
+/** Invalid BSON fails the whole command, as in MongoDB. */
+function refusalOf(error: unknown): Refusal {
+  if (!isKvsError(error) || error.code === "CODEC_MALFORMED") throw error;
+  return new Refusal(error);
 }
 
 function requireShort({ from, to, member }: Member): void {

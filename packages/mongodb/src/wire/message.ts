@@ -48,7 +48,7 @@ export interface Request {
   readonly database: string;
   /** Why the command must not run: it names no database, or has a member twice. Answer with this error. */
   readonly refusal: KvsError | undefined;
-  /** Whether it came as OP_QUERY, which MongoDB takes only for `hello` and `isMaster`. */
+  /** Whether it came as OP_QUERY, which MongoDB takes only for the commands that open a connection. */
   readonly isLegacy: boolean;
   readonly wantsAnswer: boolean;
   readonly allowsExhaust: boolean;
