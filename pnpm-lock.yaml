@@ -727,6 +727,9 @@ importers:
         specifier: 'catalog:'
         version: 4.7.3
     devDependencies:
+      '@kvs/client':
+        specifier: workspace:*
+        version: link:../../packages/client
       '@kvs/env':
         specifier: workspace:*
         version: link:../../packages/env

@@ -156,7 +156,9 @@ export function connectionOf(
     username,
     password,
     url: `kvss://${at}:${PORT}/${database}`,
-    "mongodb-url": `mongodb://${at}:${MONGODB_PORT}/${database}?tls=true`,
+    // Given one host, the drivers for C, PHP and Java would stay with whichever pod the Service picks.
+    // `replicaSet` would prevent that too, but does not fit a cluster of one, which appears as a router.
+    "mongodb-url": `mongodb://${at}:${MONGODB_PORT}/${database}?tls=true&directConnection=false`,
     "ca.crt": authority,
   };
 }

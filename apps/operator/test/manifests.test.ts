@@ -1,6 +1,11 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { expect, test } from "vitest";
-import { type SetOptions, TEMPLATE_ANNOTATION, statefulSet } from "../src/manifests.ts";
+import {
+  type SetOptions,
+  TEMPLATE_ANNOTATION,
+  connectionOf,
+  statefulSet,
+} from "../src/manifests.ts";
 import { clusterOf } from "./world.ts";
 
 function setOf(spec: object, more: Partial<SetOptions> = {}): NonNullable<V1StatefulSet["spec"]> {
@@ -67,4 +72,10 @@ test.for([
     fsGroupChangePolicy: "OnRootMismatch",
     seccompProfile: { type: "RuntimeDefault" },
   });
+});
+
+test("the URL for MongoDB's drivers makes them discover the cluster from its one host", () => {
+  const texts = connectionOf(clusterOf(), { username: "app", password: "secret" }, "default", "");
+
+  expect(new URL(texts["mongodb-url"]!).search).toBe("?tls=true&directConnection=false");
 });
