@@ -23,6 +23,7 @@
  * `npm install` of a git URL runs this with the Node.js, and the packages of the root's manifest, that it finds.
  */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { rolldown } from "rolldown";
 import { bundleWeb } from "./build-web.mjs";
@@ -192,7 +193,11 @@ function identifierOf(entry) {
  * The libraries in CommonJS call `require`, which rolldown makes from `import.meta.url` as soon as it is loaded. A user's
  * bundle in CommonJS has no such URL. They ask for Node's modules, and `ws` also for two optional addons.
  */
-function withBundlableRequire(code) {
+function withBundlableRequire(given) {
+  // Chunks with a library have a `require` of their own, which is made at its first use.
+  const code = given.replaceAll(/\b__require\(\)\("([^"]+)"\)/g, (call, name) =>
+    isBuiltin(name) ? `process.getBuiltinModule("${name}")` : call,
+  );
   if (!code.includes("var __require =")) return code;
   const own = `var __require = (name) => process.getBuiltinModule(name) ??
 \tprocess.getBuiltinModule("node:module").createRequire(import.meta.url)(name);`;
