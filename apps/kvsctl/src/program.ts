@@ -306,14 +306,27 @@ function addFileCommands(program: Command): void {
     )
     .option(
       "--type <column=type>",
-      `set the type of a CSV column, or of a JSON field that holds strings or timestamps, to one of: ${COLUMN_TYPES.join(", ")}`,
+      `set the type of a CSV column, or of a JSON field, to one of: ${COLUMN_TYPES.join(", ")}`,
       columnType,
     )
     .option("--rename <name=new>", "rename a column or field", newName)
     .addOption(
       new Option("--decimal <mark>", "use this decimal separator in CSV").choices([".", ","]),
     )
-    .option("--null <text>", "treat this string in CSV as a missing value, such as NA or NULL")
+    .option(
+      "--time-zone <zone>",
+      "read dates and times without a zone in this one, such as Europe/Berlin (default: UTC)",
+    )
+    .option(
+      "--null <text>",
+      "treat this string in CSV as a missing value, such as NA or NULL; may be repeated",
+      (text: string, texts: readonly string[] | undefined) => [...(texts ?? []), text],
+    )
+    .option(
+      "--quotes",
+      "let quotes enclose CSV fields (default: unless a TSV file shows otherwise)",
+    )
+    .option("--no-quotes", "read quotes as ordinary characters, and each line as a record")
     .option("--trim", "remove spaces around CSV fields")
     .option(
       "--unescape",

@@ -250,7 +250,7 @@ test("documents with places are exported as GeoJSON, whose features go into a ti
   await lines("collection", "create", "shocks", "--time-field", "at");
   const load = ["import", "shocks", "quakes.geojson", "--rename", "properties.time=at"];
 
-  await lines("export", "quakes", "quakes.geojson");
+  const exported = await run("export", "quakes", "quakes.geojson");
   const untyped = await run(...load);
   await lines(...load, "--type", "properties.time=unix-ms");
 
@@ -260,6 +260,7 @@ test("documents with places are exported as GeoJSON, whose features go into a ti
       { type: "Feature", geometry: place, properties: { _id: "q", time: 1_772_359_200_000 } },
     ],
   });
+  expect(exported.stderr).toContain("an import would store it as a new document");
   expect(untyped.stderr).toContain("=unix-ms");
   expect(await values("find", "shocks")).toMatchObject([
     { geometry: place, at: { $date: "2026-03-01T10:00:00.000Z" }, properties: { _id: "q" } },

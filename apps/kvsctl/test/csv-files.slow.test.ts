@@ -62,9 +62,14 @@ test("an export to CSV has a column for each path, and can be imported", async (
   ];
   await lines("import", "people", write("people.jsonl", documents.join("\n")));
 
-  await lines("export", "people", "people.csv");
+  const { stderr } = await run("export", "people", "people.csv");
   await lines("import", "copies", "people.csv");
 
+  expect(stderr.split("\n").slice(1)).toEqual([
+    '  "_id" has values of several types',
+    '  "name" has null or empty strings, which are omitted',
+    "",
+  ]);
   expect(readFileSync(join(folder, "people.csv"), "utf8").split("\r\n")).toEqual([
     "_id,name,born,address.city,tags,at",
     'a,"Lovelace, ""Ada""",1815,London,"[""x"",1]",',
@@ -177,7 +182,7 @@ test("a document of control characters, whose JSON is six times as long, comes b
   expect(readFileSync(join(folder, "again.jsonl"), "utf8") === `${line}\n`).toBe(true);
 });
 
-test("lists come back from an export with the type that the import names", async () => {
+test("lists come back from an export", async () => {
   const documents = [
     { _id: "a", tags: ["x", 'y "z"'], site: { at: [11.5, 48], more: {} } },
     { _id: "b", tags: [], site: { at: [{ $date: "2026-01-31T00:00:00.000Z" }], more: {} } },
@@ -185,9 +190,7 @@ test("lists come back from an export with the type that the import names", async
   await lines("import", "tagged", write("tagged.json", JSON.stringify(documents)));
   await lines("export", "tagged", "tagged.csv");
 
-  const said = await lines("import", "retagged", "tagged.csv");
-  const types = said.flatMap((line) => /--type \S+/.exec(line)?.[0].split(" ") ?? []);
-  await lines("import", "retagged", "tagged.csv", ...types, "--replace");
+  await lines("import", "retagged", "tagged.csv");
 
   expect(await values("find", "retagged")).toEqual(documents);
 });
@@ -227,7 +230,62 @@ test("a spreadsheet gets integers of more than 15 digits as texts", async () => 
     '{"_id":9007199254740993,"a":1234567890123456,"b":123456789012345,"c":0.30000000000000004}';
   await lines("import", "longs", write("longs.jsonl", line));
 
-  expect((await lines("export", "longs", "--spreadsheet"))[1]).toBe(
+  expect((await run("export", "longs", "--spreadsheet")).stdout.split("\n")[1]).toBe(
     '"=""9007199254740993""","=""1234567890123456""",123456789012345,0.30000000000000004\r',
   );
+});
+
+test("an edited export replaces its documents, and changes only the edited values", async () => {
+  const documents = [
+    '{"_id":7,"price":20.0,"zip":"12345","seen":1772359200000.0,"note":null}',
+    '{"_id":{"$oid":"65a000000000000000000001"},"price":{"$numberDecimal":"19.90"},"zip":"80331"}',
+  ];
+  await lines("import", "products", write("products.jsonl", documents.join("\n")));
+  const { stdout } = await run("export", "products", "--format", "csv");
+  const edited = write("products.csv", stdout.replace("20.0", "21").replace("19.90", "18.50"));
+
+  const said = await lines("import", "products", edited, "--replace");
+
+  expect(said[0]).toMatch(/^imported 0 documents, 2 replaced/);
+  expect(await lines("export", "products")).toEqual(
+    documents.map((line) => line.replace("20.0", "21.0").replace("19.90", "18.50")),
+  );
+});
+
+test("a file that has lost a row is refused, with a command that clears the way", async () => {
+  await lines("insert", "payments", '{"_id":"own","who":"Di"}');
+  await lines("import", "payments", write("payments.csv", "who\nAnn\nTest\nBo\n"));
+  write("payments.csv", "who\nAnn\nBo\n");
+
+  const refused = await run("import", "payments", "payments.csv", "--replace");
+  const [, filter] = /kvsctl delete payments --filter '(.*)'/.exec(refused.stderr)!;
+  await lines("delete", "payments", "--filter", filter!, "--yes");
+  await lines("import", "payments", "payments.csv");
+
+  expect(refused.exitCode).toBe(1);
+  expect(await values("find", "payments", WITHOUT_ID)).toEqual(
+    ["Di", "Ann", "Bo"].map((who) => ({ who })),
+  );
+});
+
+test("a copy of an imported file is refused", async () => {
+  await lines("import", "small", write("small.csv", "n\n1\n2\n"));
+
+  const refused = await run("import", "small", write("small (1).csv", "n\n1\n2\n"));
+
+  expect(refused.stderr).toContain("pass --name small.csv to import only what is missing");
+  expect(await lines("count", "small")).toEqual(["2"]);
+});
+
+test("the options for ids, missing values, time zones and quotes reach the reader", async () => {
+  const file = write("visits.csv", 'id,at,title\n1,2026-07-01 12:00,"Weird" Tales\n2,NA,-\n');
+  const types = ["--rename", "id=_id", "--type", "id=number", "--type", "at=date"];
+  const others = ["--null", "NA", "--null", "-", "--time-zone", "Europe/Berlin", "--no-quotes"];
+
+  await lines("import", "visits", file, ...types, ...others);
+
+  expect(await values("find", "visits")).toEqual([
+    { _id: 1, at: { $date: "2026-07-01T10:00:00.000Z" }, title: '"Weird" Tales' },
+    { _id: 2 },
+  ]);
 });

@@ -1,31 +1,47 @@
-import { type ReadNotes, UnfitValue, exactNumber, parseIsoDate } from "@kvs/codec/internal";
-import { closestName } from "@kvs/env/internal";
+import { ManyFields, closestName } from "@kvs/env/internal";
 import { TransferFailure } from "./transfer-failure.ts";
 import {
-  DATE_EXAMPLES,
-  type DateType,
+  SERIAL,
   dateOfSerial,
   dateOfUnix,
   dateTypesOf,
   isUnixType,
-  readDate,
+  isWrittenType,
   unixTypeOf,
   type UnixType,
+  type WrittenType,
 } from "./field-dates.ts";
-import { hasBrackets, isListOrObject, readJsonField } from "./field-lists.ts";
+import { hasBrackets, isListOrObject } from "./field-lists.ts";
+import {
+  type DecimalMark,
+  SHORT_INTEGER,
+  isExact,
+  isNumber,
+  isNumberLike,
+  isNumberType,
+  isReadableNumber,
+  plainDigits,
+} from "./field-numbers.ts";
+import { type FieldReading, readBoolean, readObjectId } from "./field-values.ts";
+import { type Typing, alignLists, typingOf } from "./column-typing.ts";
 import { isTextFormula } from "./csv-fields.ts";
+import { hasZone } from "./local-times.ts";
+import { type Path, pathsOf } from "./nested-members.ts";
 import type { ColumnType } from "./source-format.ts";
 import { typeOption } from "./shell-word.ts";
 
-export type DecimalMark = "." | ",";
 const MARKS: readonly DecimalMark[] = [".", ","];
 
-/** A column of a file of CSV: all its fields have one type. */
-export interface Column {
-  readonly name: string;
-  readonly type: ColumnType;
-  /** Of its numbers. */
-  readonly decimal: DecimalMark;
+/** A column of a file of CSV. */
+export interface Column extends FieldReading {
+  /** Its name after renaming. */
+  readonly field: string;
+  /** Where its values go in a document. */
+  readonly path: Path;
+  /** Whether the caller has chosen its type. */
+  readonly isChosen: boolean;
+  /** Present if its fields may differ in type: each gets the first of these that fits, or stays a string. */
+  readonly guesses?: readonly ColumnType[] | undefined;
   /** What the caller may not expect of it, and the option that changes it. */
   readonly hints: readonly string[];
 }
@@ -44,22 +60,18 @@ export interface ColumnWishes {
   readonly decimal: DecimalMark | undefined;
   /** Whether to remove the escapes that an export adds for spreadsheets. Default: if the file is an export. */
   readonly unescapes?: boolean | undefined;
+  /** The zone of dates and times that name none, such as `Europe/Berlin`. Default: UTC. */
+  readonly timeZone?: string | undefined;
+  /**
+   * Returns the types that a field has in the collection, which a column of CSV takes if it can.
+   *
+   * @param isExport Whether the file has a column `_id`.
+   */
+  readonly storedTypes?: (field: string, isExport: boolean) => readonly ColumnType[];
 }
 
-// A number without leading zeros, or one whose thousands are kept apart. An ordinary space is none of the marks:
-// "123 456" is as often a code.
-const GROUPED = (marks: string): string =>
-  `[1-9]\\d{0,2}([${marks}'’\\u00A0\\u202F])\\d{3}(?:\\1\\d{3})*`;
-const NUMBERS: Readonly<Record<DecimalMark, RegExp>> = {
-  ".": new RegExp(
-    `^-?(?:(?:0|[1-9]\\d*)(?:\\.\\d+)?(?:[eE][+-]?\\d+)?|${GROUPED(",")}(?:\\.\\d+)?)$`,
-  ),
-  ",": new RegExp(`^-?(?:(?:0|[1-9]\\d*)(?:,\\d+)?(?:[eE][+-]?\\d+)?|${GROUPED(".")}(?:,\\d+)?)$`),
-};
-/** 12E4 is a code; programs write 1.2e5 or 12E+4. */
-const CODE = /^-?\d+[eE]\d+$/;
 /** A thousand to some, little more than one to others. */
-const AMBIGUOUS = /^-?[1-9]\d{0,2}[.,]\d{3}$/;
+const AMBIGUOUS = /^[+-]?[1-9]\d{0,2}[.,]\d{3}$/;
 /** What people write beside a number. A column of such fields is text, and the caller wants to know. */
 const UNIT = /^[$€£¥]\s?|\s?[$€£¥%]$/;
 /** Where a date is expected, so that numbers may be the days by which spreadsheets count. */
@@ -68,16 +80,20 @@ const DATE_NAME =
 const DATE_NAME_IN_CAMEL_CASE = /[a-z](?:At|On|Time)$/;
 /** What else a time since 1970 is called. */
 const UNIX_NAME = /epoch|unix|time|(?:^|[ ._-])(?:t|ts)(?:$|[ _-])/i;
-/** Days from 1927 to 2173, and perhaps a time. */
-const SERIAL = /^[1-9]\d{4}(?:[.,]\d+)?$/;
-const BOOLEAN = /^(?:true|false)$/i;
+/** What gets a hint. `T`, `F` and `no` are as often codes. */
+const BOOLEAN = /^(?:[Tt]rue|TRUE|[Ff]alse|FALSE|t|f)$/;
+/** How an export writes the values that it reads back without being told. */
+const EXPORTED: ReadonlyMap<ColumnType, (field: string) => boolean> = new Map([
+  ["objectId", (field: string) => readObjectId(field) !== undefined],
+  ["boolean", (field: string) => /^(?:true|false)$/i.test(field)],
+  ["date", (field: string) => /^\d{4}-\d\d-\d\d[T ]/.test(field) && hasZone(field)],
+  ["json", hasBrackets],
+]);
 /** What the last row of a report says that adds up the others. */
 const TOTAL =
   /^(?:(?:grand |sub-?)?totals?|sum|sums|summe|gesamt|gesamtsumme|insgesamt|totale|somme|suma|итого|всего|合计|合計)\s*:?$/i;
 /** The share by which rounding may have changed a sum. */
 const SUM_TOLERANCE = 1e-4;
-/** So many digits are kept exactly without a closer look. */
-const SHORT = 15;
 
 /** An e-mail address, a URL or a UUID. */
 const VALUE = /^\S+@[^\s.@]+\.\S+$|^[a-z]+:\/\/|^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
@@ -89,123 +105,21 @@ export function hasNames(columns: readonly Column[]): boolean {
   );
 }
 
-/** Whether a field is written as a number, with one of both marks. */
-export function isNumberLike(field: string): boolean {
-  return isNumber(field, ".") || isNumber(field, ",");
-}
-
-function isNumber(text: string, decimal: DecimalMark): boolean {
-  const field = withAscii(text);
-  return NUMBERS[decimal].test(field) && !CODE.test(field);
-}
-
-/** What phones and keyboards of East Asia, and typesetters, write for digits and signs. */
-const WIDE = /[\uFF0B-\uFF0E\uFF10-\uFF19\u2212]/g;
-/** A field that begins below all of these is taken to have none: a closer look at each would double the time. */
-const WIDE_FIRST = 0x2212;
-
-function withAscii(field: string): string {
-  if (!(field.charCodeAt(0) >= WIDE_FIRST)) return field;
-  return field.replaceAll(WIDE, (character) =>
-    character === "\u2212" ? "-" : String.fromCharCode(character.charCodeAt(0) - 0xfee0),
-  );
-}
-
-/** A field in JSON's spelling. */
-function plainDigits(field: string, decimal: DecimalMark): string {
-  const digits = withAscii(field).replaceAll(
-    decimal === "." ? /[,'’\u00A0\u202F]/g : /[.'’\u00A0\u202F]/g,
-    "",
-  );
-  return decimal === "." ? digits : digits.replace(",", ".");
-}
-
-/** Whether a number keeps all digits of a field. */
-function isExact(field: string, decimal: DecimalMark): boolean {
-  if (field.length <= SHORT && !/[eE]/.test(field)) return true;
-  const notes: ReadNotes = { losses: [] };
-  try {
-    const value = exactNumber(plainDigits(field, decimal), notes);
-    return typeof value === "number" && notes.losses.length === 0;
-  } catch {
-    return false;
-  }
-}
-
-/**
- * The value of a field.
- *
- * @throws {UnfitValue} if it is none of its column's type.
- */
-export function valueOf(
-  field: string,
-  { name, type, decimal }: Omit<Column, "hints">,
-  notes: ReadNotes,
-): unknown {
-  if (type === "text") return field;
-  if (type in DATE_EXAMPLES) return dateOf(field, type as DateType, decimal, notes);
-  if (type === "boolean" && BOOLEAN.test(field)) return field.toLowerCase() === "true";
-  if (type === "number" && isNumber(field, decimal)) {
-    const value = exactNumber(plainDigits(field, decimal), notes);
-    return value === 0 ? 0 : value; // -0.00 is what is left of a rounded amount
-  }
-  const json = type === "json" ? readJsonField(field, notes) : undefined;
-  if (json !== undefined) return json;
-  const expected = type === "json" ? "valid JSON" : `a ${type}`;
-  const advice = `${typeOption(name, "text")} keeps it as a string`;
-  throw new UnfitValue(
-    `${JSON.stringify(field.slice(0, 200))} in column ${name} is not ${expected}; ${advice}`,
-  );
-}
-
-function dateOf(field: string, type: DateType, decimal: DecimalMark, notes: ReadNotes): Date {
-  const date = attemptDate(field, type, decimal, notes);
-  if (date !== undefined) return date;
-  throw new UnfitValue(
-    `${JSON.stringify(field)} is not a valid date like ${DATE_EXAMPLES[type]}${adviceOnDate(field, type)}`,
-  );
-}
-
-function adviceOnDate(field: string, type: DateType): string {
-  const unix = unixTypeOf(field);
-  if (unix !== undefined && unix !== type) return `; use the type ${unix} for this Unix timestamp`;
-  if (type !== "date") return "";
-  return SERIAL.test(field)
-    ? "; use the type excel for spreadsheet serial dates"
-    : "; use the type dmy or mdy if the day or month comes first";
-}
-
-function attemptDate(
-  field: string,
-  type: DateType,
-  decimal: DecimalMark,
-  notes: ReadNotes,
-): Date | undefined {
-  if (type === "excel" || isUnixType(type)) {
-    if (!isNumber(field, decimal)) return undefined;
-    const digits = plainDigits(field, decimal);
-    return type === "excel" ? dateOfSerial(Number(digits)) : dateOfUnix(digits, type, notes);
-  }
-  try {
-    return (
-      readDate(field, type, notes) ?? (type === "date" ? parseIsoDate(field, notes) : undefined)
-    );
-  } catch (error) {
-    if (error instanceof UnfitValue) return undefined;
-    throw error;
-  }
-}
-
 /** Finds the types of columns from all their fields, with memory for one field a column. */
 export class ColumnSurvey {
   readonly #columns: readonly ColumnNotes[];
   readonly #wishes: ColumnWishes;
+  readonly #paths: readonly Path[];
+  /** A file with a column `_id` is taken for an export, even if somebody has edited it. */
+  readonly #isExport: boolean;
   #last: { readonly fields: readonly string[]; readonly line: number } | undefined;
 
   /** @throws {TransferFailure} if the caller named a column that is not there. */
   constructor(names: readonly string[], wishes: ColumnWishes) {
-    const named = [...wishes.types.keys(), ...wishes.renames.keys()];
-    const unknown = named.find((name) => name !== "*" && !names.includes(name));
+    const fields = names.map((name) => wishes.renames.get(name) ?? name);
+    const unknown =
+      [...wishes.renames.keys()].find((name) => !names.includes(name)) ??
+      [...wishes.types.keys()].find((name) => !["*", ...names, ...fields].includes(name));
     if (unknown !== undefined) {
       const closest = closestName(unknown, names);
       const hint =
@@ -213,6 +127,8 @@ export class ColumnSurvey {
       throw new TransferFailure(`there is no column ${unknown}; ${hint}`);
     }
     this.#wishes = wishes;
+    this.#paths = pathsOf(fields);
+    this.#isExport = names.includes("_id") && !wishes.renames.has("_id");
     this.#columns = names.map((name) => new ColumnNotes(name));
   }
 
@@ -230,29 +146,57 @@ export class ColumnSurvey {
   }
 
   /**
-   * The columns with their types: numbers if every field is one that is kept exactly.
+   * The columns with the types that column-typing.ts gives them.
    *
    * @param isWhole Whether the last record was seen.
    * @throws {TransferFailure} if numbers may be read in two ways.
    */
   columns(delimiter: string, isWhole: boolean): Column[] {
-    const marks = new Set(this.#columns.flatMap(({ onlyMark }) => onlyMark ?? []));
-    const usual = marks.size === 1 ? [...marks][0] : undefined;
+    const marks = new Set(this.#columns.flatMap(({ shownMark }) => shownMark ?? []));
+    // An export writes points, whatever its strings look like.
+    const isAsExported = this.#isExport && delimiter === ",";
+    const usual = marks.size === 1 && !isAsExported ? [...marks][0] : undefined;
     const total = isWhole ? this.#total() : undefined;
+    const typings = alignLists(
+      this.#columns.map((column, at) =>
+        typingOf(column, this.#paths[at]!, this.#wishes, this.#isExport),
+      ),
+      this.#paths,
+      this.#columns,
+    );
     return this.#columns.map((column, at) => {
       const { name } = column;
-      const wished = this.#wishedType(name);
-      const type = wished ?? column.type(this.#wishes.decimal);
-      const hints = total?.at === at ? [total.hint] : [];
-      if (wished === undefined) hints.push(...column.unixHints());
-      if (!hasDecimals(type)) {
-        const others = column.hints(wished === undefined, total?.line);
-        return { name, type, decimal: ".", hints: [...hints, ...others] };
-      }
-      if (wished === undefined) hints.push(...column.serialHints());
+      const { timeZone, renames } = this.#wishes;
+      const { source, type, guesses } = typings[at]!;
+      const field = renames.get(name) ?? name;
+      const isChosen = source === "chosen";
+      const own = this.#hintsOn(column, typings[at]!, total?.line);
+      const hints = total?.at === at ? [total.hint, ...own] : own;
+      const read = {
+        name,
+        field,
+        path: this.#paths[at]!,
+        timeZone,
+        isChosen,
+        hints,
+        type,
+        guesses,
+      };
       const decimal = this.#wishes.decimal ?? column.onlyMark ?? usual;
-      return { name, type, decimal: decimal ?? column.guessMark(delimiter), hints };
+      return { ...read, ...numberSyntaxOf(column, typings[at]!, decimal, delimiter) };
     });
+  }
+
+  #hintsOn(column: ColumnNotes, { type, source }: Typing, totalLine: number | undefined): string[] {
+    const isGuess = source === "file" || source === "collection";
+    const unix = isGuess ? column.unixHints() : [];
+    if (hasDecimals(type)) return isGuess ? [...unix, ...column.serialHints()] : [];
+    if (!isGuess || type !== "text") return column.hints(false, totalLine);
+    const numbers = column.numberHints(this.#wishes.decimal, source === "collection");
+    const hints = [...unix, ...column.hints(true, totalLine)];
+    // An import does not change the type of stored ids.
+    const isId = this.#wishes.renames.get(column.name) === "_id";
+    return [...hints, ...numbers.map((hint) => (isId ? `${hint} with an empty collection` : hint))];
   }
 
   /** Call it after the last record. @throws {TransferFailure} if that is called a total, and has the sum of a column. */
@@ -267,12 +211,6 @@ export class ColumnSurvey {
     );
   }
 
-  /** An `_id` is a text. */
-  #wishedType(name: string): ColumnType | undefined {
-    if ((this.#wishes.renames.get(name) ?? name) === "_id") return "text";
-    return this.#wishes.types.get(name) ?? this.#wishes.types.get("*");
-  }
-
   /** The last record, if it adds up the others. */
   #total(): { readonly at: number; readonly line: number; readonly hint: string } | undefined {
     const { fields, line } = this.#last ?? { fields: [], line: 0 };
@@ -284,8 +222,20 @@ export class ColumnSurvey {
   }
 }
 
+/** @param mark The decimal mark, if the caller or the file has told it. */
+function numberSyntaxOf(
+  column: ColumnNotes,
+  { type, guesses = [type], wholes }: Typing,
+  mark: DecimalMark | undefined,
+  delimiter: string,
+): Pick<Column, "decimal" | "wholes"> {
+  if (!guesses.some(hasDecimals)) return { decimal: mark ?? "." };
+  const decimal = mark ?? column.guessMark(delimiter);
+  return { decimal, wholes: wholes ?? (column.hasFractions(decimal) ? "double" : "int") };
+}
+
 function hasDecimals(type: ColumnType): boolean {
-  return type === "number" || type === "excel" || isUnixType(type);
+  return isNumberType(type) || type === "excel" || isUnixType(type);
 }
 
 /** What a column's values look like, by the types that fit all of them. */
@@ -300,11 +250,23 @@ const LOOKS_LIKE: Readonly<Record<string, string>> = {
 };
 
 /** What the fields of a column, or the texts of a member, have in common. */
-export class ColumnNotes {
+export class ColumnNotes extends ManyFields {
   readonly name: string;
-  /** The marks with which all fields so far are numbers. */
+  /** The marks with which all numbers so far can be read. */
   readonly #marks = new Set<DecimalMark>(MARKS);
   #hasNumbers = false;
+  /** Whether a number so far has a fraction, and whether one is negative. */
+  #hasFractions = false;
+  #hasNegatives = false;
+  /** Whether a number shows the decimal mark. `1.` does not, since it may be an ordinal. */
+  #showsMark = false;
+  /** Whether a field so far is no number, apart from having too many digits. */
+  #hasText = false;
+  /** The first integer with a plus sign, which may be a phone number. */
+  #plus: Sighting | undefined;
+  #areBooleans = true;
+  /** The types whose exported values look like all fields so far. */
+  #exportedTypes: readonly ColumnType[] = [...EXPORTED.keys()];
   /** The latest number, its line, and the sum of those before it. */
   #latest = 0;
   #latestLine = 0;
@@ -322,6 +284,7 @@ export class ColumnNotes {
   #formula: Sighting | undefined;
 
   constructor(name: string) {
+    super();
     this.name = name;
     this.#areSerials = DATE_NAME.test(name) || DATE_NAME_IN_CAMEL_CASE.test(name);
     if (!this.#areSerials && !UNIX_NAME.test(name)) this.#unix = null;
@@ -338,13 +301,42 @@ export class ColumnNotes {
   note(field: string, line: number): void {
     this.#noteTypes(field, line);
     this.noteUnix(field, line);
-    if (this.#exception !== undefined && this.#hasNumbers) return; // no more to learn
-    const marks = MARKS.filter((mark) => isNumber(field, mark) && isExact(field, mark));
-    for (const mark of MARKS) if (!marks.includes(mark)) this.#marks.delete(mark);
-    this.#hasNumbers ||= marks.length > 0 || isNumberLike(field.replace(UNIT, ""));
-    if (this.#marks.size === 0) this.#exception ??= { line, field };
-    if (AMBIGUOUS.test(field)) this.#ambiguous ??= { line, field };
-    if (marks[0] !== undefined) this.#add(Number(plainDigits(field, marks[0])), line);
+    if (SHORT_INTEGER.test(field)) {
+      this.#hasNumbers = true;
+      this.#add(Number(field), line);
+      return;
+    }
+    const marks = MARKS.filter((mark) => isReadableNumber(field, mark));
+    const [mark] = marks;
+    if (mark === undefined) {
+      this.#hasNumbers ||= isNumberLike(field.replace(UNIT, ""));
+      this.#hasText = true;
+      this.#exception ??= { line, field };
+      return;
+    }
+    this.#noteNumber({ field, line }, mark, marks.length === 1);
+  }
+
+  /** @param isOnlyMark Whether the field is no number with the other mark. */
+  #noteNumber(sighting: Sighting, mark: DecimalMark, isOnlyMark: boolean): void {
+    const { field, line } = sighting;
+    if (isOnlyMark) this.#marks.delete(mark === "." ? "," : ".");
+    if (isOnlyMark && !field.endsWith(mark)) this.#showsMark = true;
+    if (field.startsWith("+")) this.#plus ??= sighting;
+    this.#noteFit(sighting, mark);
+    const digits = plainDigits(field, mark);
+    // Which mark an ambiguous number has is known only at the end.
+    if (AMBIGUOUS.test(field)) this.#ambiguous ??= sighting;
+    else if (/[.eE]/.test(digits)) this.#hasFractions = true;
+    this.#add(Number(digits), line);
+  }
+
+  /** Notes whether a readable number allows its column to be taken for numbers. */
+  #noteFit(sighting: Sighting, mark: DecimalMark): void {
+    const isPlain = isNumber(sighting.field, mark);
+    this.#hasNumbers ||= isPlain;
+    this.#hasText ||= !isPlain || this.#marks.size === 0;
+    if (this.#hasText || !isExact(sighting.field, mark)) this.#exception ??= sighting;
   }
 
   /** Of JSON, it also gets the numbers. */
@@ -356,6 +348,7 @@ export class ColumnNotes {
   }
 
   #add(number: number, line: number): void {
+    this.#hasNegatives ||= number < 0;
     this.#sum += this.#latest;
     this.#latest = number;
     this.#latestLine = line;
@@ -371,10 +364,16 @@ export class ColumnNotes {
 
   #noteTypes(field: string, line: number): void {
     this.#areSerials &&= SERIAL.test(field);
+    this.#areBooleans &&= readBoolean(field) !== undefined;
+    if (this.#exportedTypes.length > 0)
+      this.#exportedTypes = this.#exportedTypes.filter((type) => EXPORTED.get(type)!(field));
     if (this.#first !== undefined && this.#otherTypes.length === 0) return;
     // To parse every list would double the time of an import of vectors.
     const isJson = this.#first === undefined ? isListOrObject(field) : hasBrackets(field);
-    const others: readonly ColumnType[] = BOOLEAN.test(field) ? ["boolean"] : dateTypesOf(field);
+    const dateTypes = this.#first && this.#otherTypes.filter(isWrittenType);
+    const others: readonly ColumnType[] = BOOLEAN.test(field)
+      ? ["boolean"]
+      : dateTypesOf(field, dateTypes);
     const types: readonly ColumnType[] = isJson ? ["json"] : others;
     this.#otherTypes =
       this.#first === undefined ? types : this.#otherTypes.filter((type) => types.includes(type));
@@ -386,9 +385,65 @@ export class ColumnNotes {
     return this.#marks.size === 1 ? [...this.#marks][0] : undefined;
   }
 
+  /** The mark that a column of numbers shows, and that the file's other columns probably have too. */
+  get shownMark(): DecimalMark | undefined {
+    return this.#showsMark && this.#exception === undefined ? this.onlyMark : undefined;
+  }
+
+  get isEmpty(): boolean {
+    return this.#first === undefined;
+  }
+
+  /** Whether a number has a fraction or an exponent. */
+  hasFractions(decimal: DecimalMark): boolean {
+    return this.#hasFractions || this.#ambiguous?.field.includes(decimal) === true;
+  }
+
+  /** The type with which all fields are dates, if there is just one. */
+  get dateType(): WrittenType | undefined {
+    const [type, other] = this.#otherTypes.filter(isWrittenType);
+    return other === undefined ? type : undefined;
+  }
+
   type(decimal: DecimalMark | undefined): ColumnType {
-    const fits = decimal === undefined ? this.#marks.size > 0 : this.#marks.has(decimal);
-    return fits && this.#hasNumbers ? "number" : "text";
+    const isQuantity = this.#hasFractions || this.#hasNegatives || this.#ambiguous !== undefined;
+    const mayBePhones = this.#plus !== undefined && !isQuantity;
+    return this.#areNumbers(decimal) && this.#exception === undefined && !mayBePhones
+      ? "number"
+      : "text";
+  }
+
+  #areNumbers(decimal: DecimalMark | undefined): boolean {
+    return (
+      this.#hasNumbers && !this.#hasText && (decimal === undefined || this.#marks.has(decimal))
+    );
+  }
+
+  /** The type of a column of an export. Ids are numbers only if they are integers: `1.1` and `1.10` are two ids. */
+  exportedType(decimal: DecimalMark | undefined, isId: boolean): ColumnType {
+    if (this.isEmpty) return "text";
+    const written = this.#exportedTypes.find(
+      (type) => type === "objectId" || type === "boolean" || this.#otherTypes.includes(type),
+    );
+    if (written !== undefined) return written;
+    const hasMarks = this.#marks.size < MARKS.length || this.#ambiguous !== undefined;
+    return isId && (hasMarks || this.#hasFractions) ? "text" : this.type(decimal);
+  }
+
+  /** The type with which all fields become values of a stored type; `undefined` if some do not. */
+  readAs(stored: ColumnType, decimal: DecimalMark | undefined): ColumnType | undefined {
+    if (stored === "date") return this.dateType;
+    if (stored === "boolean") return this.#areBooleans ? stored : undefined;
+    if (!isNumberType(stored))
+      return this.exportedType(decimal, false) === stored ? stored : undefined;
+    return this.#areNumbers(decimal) ? this.#readAsNumber(stored, decimal) : undefined;
+  }
+
+  #readAsNumber(stored: ColumnType, decimal: DecimalMark | undefined): ColumnType | undefined {
+    if (stored === "decimal") return stored;
+    if (stored === "long" && !this.hasFractions(decimal ?? this.onlyMark ?? ".")) return stored;
+    if (this.#exception !== undefined) return undefined;
+    return stored === "long" ? "number" : stored;
   }
 
   /**
@@ -415,6 +470,23 @@ export class ColumnNotes {
     return hints;
   }
 
+  /**
+   * That a column of numbers is stored as text.
+   *
+   * @param isAsStored Whether that is because the collection has strings there.
+   */
+  numberHints(decimal: DecimalMark | undefined, isAsStored: boolean): string[] {
+    // Phone numbers are longer.
+    const isSigned = this.#plus !== undefined && this.#plus.field.length < 5 && !this.#hasText;
+    if (this.type(decimal) !== "number" && !isSigned) return [];
+    const option = typeOption(this.name, "number");
+    if (isAsStored)
+      return [
+        `${this.name} is stored as text, as in the existing documents; for numbers, use ${option}`,
+      ];
+    return [this.#conversionHint(this.#plus ?? this.#first!, ["number"])];
+  }
+
   #whyText({ field, line }: Sighting, totalLine: number | undefined): string[] {
     const { name } = this;
     if (this.#otherTypes.length > 0)
@@ -423,8 +495,15 @@ export class ColumnNotes {
     // Codes such as 01234 are text for everybody.
     if (!this.#hasNumbers || /^\d+$/.test(field)) return [];
     if (line === totalLine) return [`${what}; without that line, it would be stored as numbers`];
+    const asNumber = typeOption(name, "number");
+    if (this.#areNumbers(undefined))
+      return [
+        `${what}; ${asNumber} rounds it, and ${typeOption(name, "decimal")} keeps its digits`,
+      ];
+    if (this.#marks.size > 0 && MARKS.some((mark) => isReadableNumber(field, mark)))
+      return [`${what}; ${asNumber} reads it as a number`];
     return /\d/.test(field)
-      ? [`${what}; ${typeOption(name, "number")} rejects such records`]
+      ? [`${what}; ${asNumber} rejects such records`]
       : [`${what}; --null TEXT treats that text as a missing value`];
   }
 

@@ -1,29 +1,39 @@
+import { NO_QUOTES_ADVICE } from "./csv-quotes.ts";
+
+export const UNCLOSED_QUOTE: string = `a quote is not closed; ${NO_QUOTES_ADVICE}`;
+
+/** How the fields of a record are written. */
+export interface FieldSyntax {
+  readonly delimiter: string;
+  /** Whether quotes may enclose a field. If not, they are ordinary characters. */
+  readonly hasQuotes: boolean;
+  /** Whether blanks behind a delimiter are no part of the field: `name, age`. Those around quotes never are. */
+  readonly skipsBlanks?: boolean;
+}
+
 /** The fields of one record, or why it has none. */
 export interface Fields {
   readonly fields: readonly string[] | undefined;
   readonly problem: string | undefined;
 }
 
-/**
- * The fields of one record of CSV (RFC 4180). A quote inside a field that does not begin with one is text.
- *
- * @param skipsBlanks Whether blanks behind a delimiter are no part of the field. Those around quotes never are.
- */
-export function readFields(text: string, delimiter: string, skipsBlanks = false): Fields {
+/** The fields of one record of CSV (RFC 4180). A quote inside a field that does not begin with one is text. */
+export function readFields(text: string, syntax: FieldSyntax): Fields {
+  const { delimiter, hasQuotes, skipsBlanks } = syntax;
   const fields: string[] = [];
   for (let at = 0; at <= text.length; at++) {
     const from = behindBlanks(text, at, delimiter);
-    const isQuoted = text[from] === '"';
+    const isQuoted = hasQuotes && text[from] === '"';
     const close = isQuoted ? closingQuote(text, from) : -1;
-    if (isQuoted && close === -1) return { fields: undefined, problem: "a quote is not closed" };
+    if (isQuoted && close === -1) return { fields: undefined, problem: UNCLOSED_QUOTE };
     const end = isQuoted
       ? behindBlanks(text, close + 1, delimiter)
       : endOfPlain(text, at, delimiter);
     if (end < text.length && text[end] !== delimiter) {
-      const problem = `field ${fields.length + 1} has text after its closing quote`;
+      const problem = `field ${fields.length + 1} has text after its closing quote; ${NO_QUOTES_ADVICE}`;
       return { fields: undefined, problem };
     }
-    const begin = skipsBlanks && at > 0 ? from : at;
+    const begin = skipsBlanks === true && at > 0 ? from : at;
     fields.push(
       isQuoted ? text.slice(from + 1, close).replaceAll('""', '"') : text.slice(begin, end),
     );

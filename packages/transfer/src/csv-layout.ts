@@ -1,6 +1,6 @@
 import { TransferFailure } from "./transfer-failure.ts";
-import { readFields } from "./csv-fields.ts";
-import { isNumberLike } from "./csv-columns.ts";
+import { type FieldSyntax, readFields } from "./csv-fields.ts";
+import { isNumberLike } from "./field-numbers.ts";
 import type { RecordText } from "./record-text.ts";
 
 /** In the order of preference where records have as many of each. */
@@ -14,13 +14,12 @@ const UNIT =
   /^(?:\[.+\]|\(?(?:[$€£¥%]|USD|EUR|GBP|CHF|°[CF]?|[kcmµhM]?(?:[gmslVAW]|Wh|Hz|Pa)|min|h|pcs)(?:\/(?:[shl]|min|kg|m[²³]?))?\)?)$/;
 
 /** How the records of a file of CSV are written. */
-export interface CsvLayout {
-  readonly delimiter: string;
+export interface CsvLayout extends FieldSyntax {
   /** Line of the record that names the columns; 0 if none does. Records begin behind it. */
   readonly headerLine: number;
   readonly names: readonly string[];
-  /** Whether a blank follows each delimiter: `name, age`. */
-  readonly skipsBlanks: boolean;
+  /** Whether the name of a column is enclosed in quotes. */
+  readonly hasQuotedNames: boolean;
 }
 
 /** The records at the beginning of a file, cut into fields. */
@@ -42,18 +41,20 @@ interface Row {
 export function findLayout(
   records: readonly RecordText[],
   headerLine: number | undefined,
+  hasQuotes: boolean,
 ): CsvLayout | undefined {
   const separator = SEPARATOR_LINE.exec(records[0]?.text ?? "")?.[1];
   const seen = records.slice(separator === undefined ? 0 : 1).slice(0, RECORDS_SEEN);
-  const delimiter = separator ?? delimiterOf(seen);
-  const rows = readRows(seen, delimiter);
+  const delimiter = separator ?? delimiterOf(seen, hasQuotes);
+  const syntax = { delimiter, hasQuotes };
+  const rows = readRows(seen, syntax);
   if (headerLine === 0) {
     const width = Math.max(0, ...rows.map(({ fields }) => fields.length));
     const names = nameAll(width);
-    return { delimiter, headerLine: separatorLine(separator), names, skipsBlanks: false };
+    return { ...syntax, headerLine: separatorLine(separator), names, hasQuotedNames: false };
   }
   const header = seen.find(({ text, line }) =>
-    headerLine === undefined ? !isEmptyRecord(text, delimiter) : line === headerLine,
+    headerLine === undefined ? !isEmptyRecord(text, syntax) : line === headerLine,
   );
   if (header === undefined && headerLine !== undefined) {
     throw new TransferFailure(`--header ${headerLine}: no record begins on that line`);
@@ -63,18 +64,17 @@ export function findLayout(
     checkFirst(rows, header.line);
     checkSecond(rows, header.line);
   }
-  const names = readNames(header, delimiter);
+  const names = readNames(header, syntax);
   const [, ...others] = header.text.split(delimiter);
   const skipsBlanks = others.length > 0 && others.every((name) => name.startsWith(" "));
-  return { delimiter, headerLine: header.line, names, skipsBlanks };
+  const hasQuotedNames = header.text.split(delimiter).some((name) => name.startsWith('"'));
+  return { ...syntax, headerLine: header.line, names, skipsBlanks, hasQuotedNames };
 }
 
 /** Spreadsheets write rows of nothing but separators where cells were once used. */
-export function isEmptyRecord(text: string, delimiter: string): boolean {
-  const mayBe = [delimiter, " ", '""'].some((begin) => text.startsWith(begin)); // most may not
-  return (
-    mayBe && (readFields(text, delimiter).fields?.every((field) => field.trim() === "") ?? false)
-  );
+export function isEmptyRecord(text: string, syntax: FieldSyntax): boolean {
+  const mayBe = [syntax.delimiter, " ", '""'].some((begin) => text.startsWith(begin)); // most may not
+  return mayBe && (readFields(text, syntax).fields?.every((field) => field.trim() === "") ?? false);
 }
 
 function separatorLine(separator: string | undefined): number {
@@ -89,9 +89,9 @@ function placeName(at: number): string {
   return `column_${at + 1}`;
 }
 
-function readRows(records: readonly RecordText[], delimiter: string): Row[] {
+function readRows(records: readonly RecordText[], syntax: FieldSyntax): Row[] {
   return records.flatMap(({ text, line, problem }) => {
-    const read = problem === undefined ? readFields(text, delimiter).fields : undefined;
+    const read = problem === undefined ? readFields(text, syntax).fields : undefined;
     if (read === undefined) return [];
     const fields = read.map((field) => field.trim());
     const width = fields.findLastIndex((field) => field !== "") + 1;
@@ -100,9 +100,9 @@ function readRows(records: readonly RecordText[], delimiter: string): Row[] {
 }
 
 /** The one with which most records have the same number of fields, then that with most in the first. */
-function delimiterOf(records: readonly RecordText[]): string {
+function delimiterOf(records: readonly RecordText[], hasQuotes: boolean): string {
   const scores = DELIMITERS.map((delimiter) => {
-    const counts = readRows(records, delimiter).map(({ fields }) => fields.length);
+    const counts = readRows(records, { delimiter, hasQuotes }).map(({ fields }) => fields.length);
     const usual = mostFrequent(counts.filter((count) => count > 1));
     return { alike: counts.filter((count) => count === usual).length, first: counts[0] ?? 0 };
   });
@@ -157,8 +157,8 @@ function areNames(fields: readonly string[]): boolean {
 }
 
 /** A column without a name is called by its place. */
-function readNames({ text, problem }: RecordText, delimiter: string): string[] {
-  const read = problem === undefined ? readFields(text, delimiter) : { fields: undefined, problem };
+function readNames({ text, problem }: RecordText, syntax: FieldSyntax): string[] {
+  const read = problem === undefined ? readFields(text, syntax) : { fields: undefined, problem };
   if (read.fields === undefined) {
     throw new TransferFailure(`cannot read the header row: ${read.problem}`);
   }

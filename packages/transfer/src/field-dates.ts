@@ -10,7 +10,8 @@ import type { ColumnType } from "./source-format.ts";
  *   excel  46053, the days since the end of 1899
  *   unix   1769817600, the seconds since 1970; unix-ms, unix-us and unix-ns count their fractions
  *
- * The first three may have a time behind them: 14:30, 2:30:15 PM, 14:30:15.250+01:00.
+ * The first three may have a time behind them: 14:30, 2:30:15 PM, 14:30:15.250+01:00. A year at the
+ * end may have two digits.
  */
 export type DateType = Extract<ColumnType, "date" | "dmy" | "mdy" | "excel"> | UnixType;
 export type UnixType = Extract<ColumnType, `unix${string}`>;
@@ -32,15 +33,23 @@ const UNIX_TYPES: readonly UnixType[] = ["unix", "unix-ms", "unix-us", "unix-ns"
 const UNIX_FIRST_MS = -62_135_596_800_000;
 const UNIX_LAST_MS = 253_402_300_799_999;
 
+/** Days from 1927 to 2173, and perhaps a time. */
+export const SERIAL: RegExp = /^[1-9]\d{4}(?:[.,]\d+)?$/;
+/** As in POSIX's `strptime`, two digits stand for a year from 1969 to 2068. */
+const FIRST_SHORT_YEAR = 69;
+
 /** The types that a spelling alone may tell. */
-const WRITTEN_TYPES = ["date", "dmy", "mdy"] as const;
+export type WrittenType = Extract<DateType, "date" | "dmy" | "mdy">;
+const WRITTEN_TYPES: readonly WrittenType[] = ["date", "dmy", "mdy"];
+/** `1.2.10` is more often a version than a date. `01.02.10` is not. */
+const SHORT_WITH_DOTS = /^(?:\d\.\d\d?|\d\d\.\d)\.\d\d$/;
 
 const YEAR_FIRST = /^(\d{4})([-/.])(\d{1,2})\2(\d{1,2})(?!\d)(.*)$/;
-const YEAR_LAST = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4})(?!\d)(.*)$/;
+const YEAR_LAST = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4}|\d\d)(?!\d)(.*)$/;
 const WEEKDAY = "(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*\\.?,? )?";
 const MONTH = "(?<month>[a-z]{3,9})\\.?";
 const DAY = "(?<day>\\d{1,2})(?:st|nd|rd|th)?";
-const YEAR = "(?<year>\\d{4})(?!\\d)(?<rest>.*)";
+const YEAR = "(?<year>\\d{4}|\\d\\d)(?!\\d)(?<rest>.*)";
 const DAY_MONTH_YEAR = new RegExp(`^${WEEKDAY}${DAY}[ -]${MONTH},?[ -]${YEAR}$`, "i");
 const MONTH_DAY_YEAR = new RegExp(`^${WEEKDAY}${MONTH} ${DAY},? ${YEAR}$`, "i");
 const MONTHS = [
@@ -73,22 +82,29 @@ const DAY_MS = 86_400_000;
  *
  * @throws {UnfitValue} if it is written as one, and there is no such day: the 30th of February.
  */
-export function readDate(
-  text: string,
-  type: (typeof WRITTEN_TYPES)[number],
-  notes: ReadNotes,
-): Date | undefined {
+export function readDate(text: string, type: WrittenType, notes: ReadNotes): Date | undefined {
   if (text.length > CHARACTERS_MAX) return undefined;
   const parts = type === "date" ? yearFirst(text) : yearLast(text, type);
   const time = parts === undefined ? undefined : timeOf(parts.rest);
   if (parts === undefined || time === undefined) return undefined;
-  const { year, month, day } = parts;
-  return parseIsoDate(`${year}-${month.padStart(2, "0")}-${day.padStart(2, "0")}${time}`, notes);
+  const { month, day } = parts;
+  const isShort = parts.year.length === 2;
+  const century = Number(parts.year) < FIRST_SHORT_YEAR ? "20" : "19";
+  const year = isShort ? century + parts.year : parts.year;
+  const iso = `${year}-${month.padStart(2, "0")}-${day.padStart(2, "0")}${time}`;
+  const date = parseIsoDate(iso, notes);
+  if (isShort)
+    notes.losses.push(`${text} is read as a date in ${year}; two digits mean 1969 to 2068`);
+  return date;
 }
 
 /** The types with which a text is a date. */
-export function dateTypesOf(text: string): DateType[] {
-  return WRITTEN_TYPES.filter((type) => {
+export function dateTypesOf(
+  text: string,
+  among: readonly WrittenType[] = WRITTEN_TYPES,
+): WrittenType[] {
+  if (SHORT_WITH_DOTS.test(text)) return [];
+  return among.filter((type) => {
     try {
       return readDate(text, type, { losses: [] }) !== undefined;
     } catch (error) {
@@ -102,6 +118,10 @@ export function dateTypesOf(text: string): DateType[] {
 export function dateOfSerial(serial: number): Date | undefined {
   if (!(serial >= EXCEL_FIRST && serial < EXCEL_LAST + 1)) return undefined;
   return toDate(Math.round((serial - EXCEL_DAY_OF_1970) * DAY_MS));
+}
+
+export function isWrittenType(type: ColumnType): type is WrittenType {
+  return WRITTEN_TYPES.includes(type as WrittenType);
 }
 
 export function isUnixType(type: ColumnType | undefined): type is UnixType {

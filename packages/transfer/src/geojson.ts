@@ -171,10 +171,18 @@ export function gatherProperties(spread: object): AnyDocument {
 export const FEATURES_BEFORE = '{"type":"FeatureCollection","features":[\n';
 export const FEATURES_AFTER = "\n]}\n";
 
-/** A feature stays as it is. Of another document, the first member that is a geometry becomes that, and the others properties. */
-export function featureOf(document: object): object {
+/**
+ * A feature stays as it is. Of another document, the first member that is a geometry becomes that, and the others properties.
+ *
+ * @param onLoss Is told of such a document, which an import would not get back.
+ */
+export function featureOf(document: object, onLoss: (text: string) => void): object {
   const own = document as AnyDocument;
   if (memberOf(own, "type") === "Feature" && memberOf(own, "geometry") !== undefined) return own;
+  onLoss(
+    "a document is written as a feature with its _id and other fields under properties, " +
+      "so an import would store it as a new document; JSON Lines preserves it",
+  );
   const members = entriesOf(own);
   const place = members.find(([, value]) => {
     const type = isDocument(value) && memberOf(value, "type");

@@ -10,23 +10,24 @@ import {
   toJson,
   toPlain,
 } from "@kvs/codec/internal";
-import { isKvsError } from "@kvs/env";
+import { ManyFields, isKvsError } from "@kvs/env/internal";
+import type { ColumnWishes } from "./csv-columns.ts";
+import { EarlierRows, hasRows, makeId, refuseCopy } from "./earlier-rows.ts";
 import { type CappedTarget, EvictedRecords } from "./evicted-records.ts";
+import { fieldOf } from "./field-values.ts";
+import { BATCH_CHARACTERS, hold, inBatches } from "./record-batches.ts";
+import { type IdTarget, StoredIds, findIfAllowed, idOf } from "./stored-ids.ts";
 import { type SeriesFields, type SeriesTarget, StoredPoints } from "./stored-points.ts";
 import { TransferFailure } from "./transfer-failure.ts";
 import type { SourceRecord } from "./source-record.ts";
 
-/** Documents and characters of one request, and requests under way: enough to keep the log busy. */
+/** Documents of one request, and requests under way: enough to keep the log busy. */
 const BATCH_DOCUMENTS = 256;
-const BATCH_CHARACTERS: number = 1 << 20;
 const BATCHES_MAX = 8;
 /** The batches that are looked for together in a time series, where a look by ids is a scan. */
 const SERIES_BATCHES = 32;
 /** How often batches of which nobody knows are looked for: all under way, a few times. */
 const LOOKS_MAX: number = 4 * BATCHES_MAX;
-
-/** Digits of a record's number in the id that it gets. */
-const ID_DIGITS = 9;
 
 const UNREADABLE = "this account is not allowed to read the time series";
 
@@ -53,10 +54,21 @@ export type ExistingPolicy = "same" | "new" | "replace" | "skip";
  * What becomes of an `_id` that is no text:
  *
  *   as-given   it is kept
+ *   chosen     it is kept, since the caller has chosen its type
  *   text       it becomes a text, as every id did in the first release
  *   as-stored  it is kept, unless the collection has the id of the first record as a text only: then this repeats such an import
+ *
+ * If the collection has an id in another type, a record of CSV takes that type. With `chosen` and `text`, the record is a bad one.
  */
-export type IdPolicy = "as-given" | "text" | "as-stored";
+export type IdPolicy = "as-given" | "chosen" | "text" | "as-stored";
+
+/** The policy that follows from the type which the caller has chosen for ids; `undefined` if there is none. */
+export function idPolicyOf({ types, renames }: Partial<ColumnWishes>): IdPolicy | undefined {
+  const [column = "_id"] = [...(renames ?? [])].find(([, name]) => name === "_id") ?? [];
+  const type = types?.get(column) ?? types?.get("_id");
+  if (type === undefined) return undefined;
+  return type === "text" ? "text" : "chosen";
+}
 
 /** An id is taken: what is there and what the file has may both be wanted, so the caller has to choose. */
 export class TakenId extends TransferFailure {
@@ -73,7 +85,7 @@ export class TakenId extends TransferFailure {
 }
 
 /** The collection that an import fills. Its methods fail with a `KvsError`. */
-export interface ImportTarget extends SeriesTarget, CappedTarget {
+export interface ImportTarget extends SeriesTarget, CappedTarget, IdTarget {
   /** As the collection's description has them. */
   readonly options: CappedTarget["options"] & {
     readonly insertionOrder?: boolean;
@@ -83,8 +95,6 @@ export interface ImportTarget extends SeriesTarget, CappedTarget {
   /** Stores all documents or none. */
   insertMany(documents: readonly object[]): Promise<unknown>;
   has(id: DocumentValue): Promise<boolean>;
-  /** The exact document. */
-  get(id: DocumentValue): Promise<object | undefined>;
   /** Replaces a document, or inserts it. */
   put(id: DocumentValue, document: object): Promise<unknown>;
 }
@@ -93,11 +103,13 @@ export interface ImporterOptions {
   readonly collection: ImportTarget;
   /** Of the file: what ids begin with. */
   readonly name: string;
+  /** Whether to refuse a file whose records are stored under another name. Default: false. */
+  readonly refusesCopy?: boolean;
   readonly onExisting: ExistingPolicy;
   readonly ids: IdPolicy;
   /** Of a time series: whether a record with a known id, and another time or series, is a new point. Default: false. */
   readonly matchesByTime?: boolean;
-  /** Reads the records once more, if the file allows it. An import into a capped collection looks ahead with it. */
+  /** Reads the records once more, if the file allows it. The import looks ahead with it before it writes. */
   readonly reread?: (() => AsyncIterable<SourceRecord>) | undefined;
   readonly stopsOnError: boolean;
   /** Gets a line for each bad record. */
@@ -122,12 +134,13 @@ interface Candidate {
  *
  * A record without an `_id` gets one from the file's name and its number. So a repeated import finds what is
  * there already. Another file of that name finds other documents, which `onExisting` tells what to do with; the
- * first batch is stored alone, so that most such files fail before any of their records is stored.
+ * first batch is stored alone, so that most such files fail before any of their records is stored. Before
+ * it replaces or skips such records, it compares the whole file with them: see earlier-rows.ts.
  *
  * Random ids would store everything twice when an interrupted import is repeated. Ids made from the content would merge equal
  * records, and ids made from a hash of the file would store a corrected file beside the first one.
  */
-export class Importer {
+export class Importer extends ManyFields {
   readonly tally: Tally = { inserted: 0, existing: 0, replaced: 0, bad: 0 };
   readonly #options: ImporterOptions;
   /** Present if the collection is a time series. */
@@ -141,11 +154,16 @@ export class Importer {
   #lastEvicted: number | undefined;
   #failure: { readonly error: unknown } | undefined;
   #isFirst = true;
+  /** Whether the last batch had records that were stored already. */
+  #isRepeating = false;
   #isStopped = false;
   #looksLeft = LOOKS_MAX;
   #ids: IdPolicy;
+  /** Present once a record needs its id matched. It resolves to `undefined` if no id can be stored already. */
+  #storedIds: Promise<StoredIds | undefined> | undefined;
 
   constructor(options: ImporterOptions) {
+    super();
     this.#options = options;
     const { timeseries } = options.collection.options;
     // Every pipe has the same name, so the ids that are made of it do not tell that a point is an earlier one.
@@ -203,12 +221,15 @@ export class Importer {
    */
   async run(records: AsyncIterable<SourceRecord>): Promise<void> {
     try {
+      const checked = await this.#checkEarlierRows(records);
       this.#evicted = await this.#lookAhead();
-      for await (const record of records) {
-        if (this.#isStopped || this.#failure !== undefined) break;
-        if (this.#ids === "as-stored") await this.#settleIds(record);
-        this.#take(record);
-        if (this.#isFull()) await this.#send();
+      for await (const batch of this.#batchesOf(checked)) {
+        for (const record of batch) {
+          if (this.#failure !== undefined) break;
+          this.#take(record);
+          if (this.#isFull()) await this.#send();
+        }
+        if (this.#failure !== undefined) break;
       }
     } catch (error) {
       this.#failure ??= { error };
@@ -218,17 +239,39 @@ export class Importer {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
+  /** Refuses to replace or skip rows that have moved. Returns the records to store. */
+  async #checkEarlierRows(
+    records: AsyncIterable<SourceRecord>,
+  ): Promise<AsyncIterable<SourceRecord> | SourceRecord[]> {
+    const { collection, name, onExisting, matchesByTime, reread } = this.#options;
+    if (onExisting !== "replace" && onExisting !== "skip") return records;
+    if (this.isIntoSeries && matchesByTime === true) return records;
+    if (!(await hasRows(collection, name))) return records;
+    const held = reread === undefined ? await hold(records) : undefined;
+    await this.#compareRows(held ?? reread!());
+    return held ?? records;
+  }
+
+  async #compareRows(records: AsyncIterable<SourceRecord> | SourceRecord[]): Promise<void> {
+    const earlier = new EarlierRows(this.#options.collection, this.#options.name);
+    const size = BATCH_DOCUMENTS * (this.isIntoSeries ? SERIES_BATCHES : 1);
+    for await (const batch of inBatches(records, size, () => this.#isStopped)) {
+      await earlier.compare(batch);
+    }
+    if (!this.#isStopped) await earlier.check();
+  }
+
   /** Reads the file up to the first record that a capped collection has. `undefined` if there is none. */
   async #lookAhead(): Promise<EvictedRecords | undefined> {
     const { collection, reread } = this.#options;
     if (collection.options.capped !== true || reread === undefined) return undefined;
-    const [any] = await collection.find({ limit: 1 }).catch((error: unknown) => {
-      if (isKvsError(error, "FORBIDDEN")) return []; // a role that may only write
-      throw error;
-    });
+    const [any] = await findIfAllowed(collection, { limit: 1 });
     if (any === undefined) return undefined;
     const evicted = new EvictedRecords();
-    for await (const batch of this.#batchesOf(reread())) {
+    for await (const records of this.#batchesOf(reread())) {
+      const batch = records.flatMap((record) =>
+        record.document === undefined ? [] : this.#candidateOf(record, record.document),
+      );
       const found = await Promise.all(batch.map(({ id }) => collection.get(id).catch(ignoreBadId)));
       for (const [at, { document }] of batch.entries()) {
         if (found[at] !== undefined) return evicted.measure(collection).then(() => evicted);
@@ -238,28 +281,51 @@ export class Importer {
     return undefined;
   }
 
-  /** The records that have a document, for a look ahead. */
-  async *#batchesOf(records: AsyncIterable<SourceRecord>): AsyncGenerator<Candidate[]> {
-    let [batch, characters]: [Candidate[], number] = [[], 0];
-    for await (const record of records) {
-      if (this.#isStopped) return;
-      if (record.document === undefined) continue;
-      if (this.#ids === "as-stored") await this.#settleIds(record);
-      batch.push(this.#candidateOf(record, record.document));
-      characters += record.size;
-      if (batch.length < BATCH_DOCUMENTS && characters < BATCH_CHARACTERS) continue;
-      yield batch;
-      [batch, characters] = [[], 0];
+  /** The records in batches, with their ids in the types that the collection has. */
+  async *#batchesOf(
+    records: AsyncIterable<SourceRecord> | SourceRecord[],
+  ): AsyncGenerator<readonly SourceRecord[]> {
+    const { collection, name, refusesCopy } = this.#options;
+    // In a time series, each look for an id would be a scan.
+    let mayBeCopy = refusesCopy === true && !this.isIntoSeries;
+    for await (const batch of inBatches(records, BATCH_DOCUMENTS, () => this.#isStopped)) {
+      if (mayBeCopy) await refuseCopy(collection, name, batch);
+      mayBeCopy = false;
+      const first = batch.find(({ document }) => document !== undefined);
+      if (this.#ids === "as-stored" && first !== undefined) await this.#settleIds(first);
+      yield this.isIntoSeries ? batch : await this.#matchIds(batch);
     }
-    yield batch;
+  }
+
+  async #matchIds(batch: readonly SourceRecord[]): Promise<readonly SourceRecord[]> {
+    const isChosen = this.#options.ids === "chosen" || this.#options.ids === "text";
+    if (!isChosen && !batch.some(({ untyped }) => untyped !== undefined)) return batch;
+    const stored = await (this.#storedIds ??= StoredIds.of(this.#options.collection));
+    if (stored === undefined) return batch;
+    const matched = [...batch];
+    const looks = batch.flatMap((record, at) => {
+      const { document, untyped } = record;
+      const given = document && idOf(document);
+      if (given === undefined) return [];
+      const id = this.hasTextIds ? idAsText(given) : given;
+      const twins = stored.twinsOf(id, untyped?.idText ?? fieldOf(given));
+      if (twins.length === 0) return [];
+      return stored.match(id, twins, isChosen).then((match) => {
+        matched[at] =
+          "problem" in match
+            ? { ...record, document: undefined, problem: match.problem }
+            : { ...record, document: withId(document!, match.id) };
+      });
+    });
+    await Promise.all(looks);
+    return matched;
   }
 
   /** The first record with a document decides what `as-stored` means. */
-  async #settleIds({ document }: SourceRecord): Promise<void> {
-    if (document === undefined) return;
+  async #settleIds({ document, untyped }: SourceRecord): Promise<void> {
     const id = memberOf(document as AnyDocument, "_id");
     const { collection } = this.#options;
-    const isOther = id !== undefined && typeof id !== "string";
+    const isOther = untyped === undefined && id !== undefined && typeof id !== "string";
     const isText = isOther && (await collection.has(idAsText(id))) && !(await collection.has(id));
     this.#ids = isText ? "text" : "as-given";
   }
@@ -306,6 +372,7 @@ export class Importer {
     if (batch.length === 0) return;
     const batchesMax = this.#points?.hasNone === false ? 1 : BATCHES_MAX;
     while (this.#underWay.size >= batchesMax) await Promise.race(this.#underWay);
+    const { existing } = this.tally;
     const storing = (this.#points ? this.#storePoints(batch, this.#points) : this.#store(batch))
       .catch((error: unknown) => {
         this.#failure ??= { error };
@@ -316,7 +383,11 @@ export class Importer {
     const { onExisting, collection } = this.#options;
     const isOrdered =
       collection.options.insertionOrder === true || collection.options.capped === true;
-    if (this.#isFirst || onExisting === "replace" || isOrdered) await storing;
+    // While it repeats an import, a batch may turn out to differ, and the later ones must not be stored then.
+    if (this.#isFirst || this.#isRepeating || onExisting === "replace" || isOrdered) {
+      await storing;
+      this.#isRepeating = this.tally.existing > existing && onExisting !== "skip";
+    }
     this.#isFirst = false;
   }
 
@@ -328,8 +399,9 @@ export class Importer {
       throw new TransferFailure(`${UNREADABLE}, so it cannot ${onExisting} existing points`);
     const missing: Candidate[] = [];
     const changed: [stored: object, point: object][] = [];
-    for (const [at, candidate] of batch.entries()) {
+    for (const [at, given] of batch.entries()) {
       const there = found[at];
+      const candidate = there === "shared" ? given : this.#revised(given, there);
       if (there === "shared" && onExisting === "replace") throw sharedId(candidate);
       if (there === undefined || there === "shared") missing.push(candidate);
       else if (this.#isToReplace(candidate, there, false))
@@ -386,7 +458,8 @@ export class Importer {
     const [batch, found] = [whole.slice(from), all.slice(from)];
     const missing = new Map<string, Candidate>();
     const changed = new Map<string, Candidate>();
-    for (const [at, candidate] of batch.entries()) {
+    for (const [at, given] of batch.entries()) {
+      const candidate = this.#revised(given, found[at]);
       const _id = keyOf(candidate.id);
       const there = found[at] ?? missing.get(_id)?.document; // a file may name an id twice
       if (there === undefined) missing.set(_id, candidate);
@@ -418,6 +491,17 @@ export class Importer {
     this.tally.existing++;
     this.#lastEvicted = record.number;
     return true;
+  }
+
+  /** A record of an export keeps the types of the document that it was exported from. */
+  #revised(candidate: Candidate, stored: object | undefined): Candidate {
+    const { record, id } = candidate;
+    const losses: string[] = [];
+    const document = stored && record.untyped?.revise(stored, losses);
+    if (document === undefined) return candidate;
+    for (const text of this.#options.onExisting === "replace" ? losses : [])
+      this.#options.onLoss(`record ${record.number}, line ${record.line}: ${text}`);
+    return { ...candidate, document: withId(document, candidate.isMade ? id : idOf(stored!)!) };
   }
 
   /** @throws {TakenId} if the caller has to choose. */
@@ -488,11 +572,6 @@ function sharedId({ record, id }: Candidate): TransferFailure {
       `several points have the id ${idAsText(id)}, but none has this record's time and series\n` +
       "  pass --by-time to store the record as a new point; if it corrects a point, delete the old point",
   );
-}
-
-/** In the order of the records, so that a collection has the order of its file. */
-function makeId(name: string, number: number): string {
-  return `${name}:${String(number).padStart(ID_DIGITS, "0")}`;
 }
 
 function withId(document: object, _id: DocumentValue): object {

@@ -1,4 +1,5 @@
-export { type Column, type DecimalMark } from "./csv-columns.ts";
+export { type Column } from "./csv-columns.ts";
+export { type DecimalMark } from "./field-numbers.ts";
 export {
   type RecordSource,
   type SourceFile,

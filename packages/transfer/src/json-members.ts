@@ -9,12 +9,17 @@ import {
   entriesOf,
   isDocument,
   memberOf,
+  toJson,
 } from "@kvs/codec/internal";
 import { closestName } from "@kvs/env/internal";
 import { TransferFailure } from "./transfer-failure.ts";
-import { ColumnNotes, type ColumnWishes, valueOf } from "./csv-columns.ts";
-import { isUnixType } from "./field-dates.ts";
+import { ColumnNotes, type ColumnWishes } from "./csv-columns.ts";
+import { chosenType } from "./column-typing.ts";
+import { DATE_EXAMPLES } from "./field-dates.ts";
+import { isNumberType } from "./field-numbers.ts";
+import { type FieldReading, columnTypeOf, describeType, fieldOf, valueOf } from "./field-values.ts";
 import { shellWord, typeOption } from "./shell-word.ts";
+import type { ColumnType } from "./source-format.ts";
 
 /** Records whose texts are looked at: what they hold shows early, and JSON is read once. */
 const RECORDS_SEEN = 10_000;
@@ -33,6 +38,8 @@ export class JsonMembers {
   readonly #wishes: ColumnWishes;
   readonly #notes = new Map<string, ColumnNotes>();
   readonly #missing: Set<string>;
+  /** The objects that have a field whose type the caller has chosen, such as `a` for `a.b`. */
+  readonly #parents = new Set<string>();
   #recordsLeft = RECORDS_SEEN;
   #hasFeatures = false;
   /** The hint for the first record, as long as it is the only one. */
@@ -42,7 +49,9 @@ export class JsonMembers {
   constructor(given: ColumnWishes & { readonly isStrict?: boolean }) {
     // The importer makes texts of ids, once members have their new names.
     const types = new Map(
-      [...given.types].filter(([name, type]) => name !== "_id" || type !== "text"),
+      [...given.types].filter(
+        ([name, type]) => (given.renames.get(name) ?? name) !== "_id" || type !== "text",
+      ),
     );
     const wishes = { ...given, types };
     this.isStrict = given.isStrict ?? false;
@@ -54,6 +63,10 @@ export class JsonMembers {
     this.#wishes = wishes;
     this.#missing = new Set([...wishes.types.keys(), ...wishes.renames.keys()]);
     this.#missing.delete("*");
+    for (const name of wishes.types.keys()) {
+      const parts = name.split(".");
+      for (let at = 1; at < parts.length; at++) this.#parents.add(parts.slice(0, at).join("."));
+    }
   }
 
   /**
@@ -67,19 +80,10 @@ export class JsonMembers {
     if (!isSeen && this.#wishes.types.size === 0) return document;
     this.#hasFeatures ||=
       memberOf(document, "type") === "FeatureCollection" && memberOf(document, "_id") === undefined;
-    const members = entriesOf(document).map(([name, value]): [string, DocumentValue] => {
-      this.#missing.delete(name);
-      const digits = name === "_id" ? undefined : digitsOf(value);
-      if (digits !== undefined) {
-        if (isSeen) this.#notesOf(name)?.noteUnix(digits, line);
-        // `*` stands for the texts, and not for every number.
-        const type = this.#wishes.types.get(name);
-        if (isUnixType(type))
-          return [name, valueOf(digits, { name, type, decimal: "." }, notes) as Date];
-      }
-      if (typeof value !== "string" || value.trim() === "" || name === "_id") return [name, value];
-      if (isSeen) this.#notesOf(name)?.note(value.trim(), line);
-      return [name, this.#convert(name, value, notes) as DocumentValue];
+    const members = entriesOf(document).flatMap(([name, value]): [string, DocumentValue][] => {
+      if (isSeen && name !== "_id") this.#note(name, value, line);
+      const converted = this.#convert(name, value, notes, true);
+      return converted === undefined ? [] : [[name, converted]];
     });
     return this.#wishes.types.size === 0 ? document : documentOf(members);
   }
@@ -87,7 +91,7 @@ export class JsonMembers {
   /** What the caller may want to know. */
   hints(): string[] {
     const texts = [...this.#notes.values()].flatMap((notes) =>
-      this.#typeOf(notes.name) === undefined
+      chosenType(notes.name, this.#wishes) === undefined
         ? [...notes.unixHints(), ...notes.textHints(CODE_NAME.test(notes.name))]
         : [],
     );
@@ -102,6 +106,13 @@ export class JsonMembers {
     return [...(wrapper === undefined ? [] : [wrapper]), ...missing, ...texts];
   }
 
+  #note(name: string, value: DocumentValue, line: number): void {
+    const digits = digitsOf(value);
+    if (digits !== undefined) this.#notesOf(name)?.noteUnix(digits, line);
+    else if (typeof value === "string" && value.trim() !== "")
+      this.#notesOf(name)?.note(value.trim(), line);
+  }
+
   #notesOf(name: string): ColumnNotes | undefined {
     const found = this.#notes.get(name);
     if (found !== undefined || this.#notes.size >= NAMES_MAX) return found;
@@ -110,19 +121,74 @@ export class JsonMembers {
     return notes;
   }
 
-  #typeOf(name: string) {
-    return this.#wishes.types.get(name) ?? this.#wishes.types.get("*");
+  /** @returns `undefined` for an empty string that is to have another type, as for an empty field of CSV. */
+  #convert(
+    name: string,
+    value: DocumentValue,
+    notes: ReadNotes,
+    isTopLevel: boolean,
+  ): DocumentValue | undefined {
+    const { types, renames } = this.#wishes;
+    const newName = renames.get(name) ?? name;
+    if (isTopLevel || types.has(name)) this.#missing.delete(name);
+    if (!renames.has(newName)) this.#missing.delete(newName);
+    const type = types.get(name) ?? types.get(newName);
+    if (type !== undefined) return this.#asType(name, value, type, notes);
+    if (this.#parents.has(name)) return this.#convertInside(name, value, notes);
+    // `*` stands for the strings at the top level, and not for every value.
+    const isText = isTopLevel && typeof value === "string" && value.trim() !== "";
+    const other = isText ? chosenType(name, this.#wishes) : undefined;
+    return other === undefined ? value : this.#asType(name, value, other, notes);
   }
 
-  #convert(name: string, text: string, notes: ReadNotes): unknown {
-    const type = this.#typeOf(name);
-    if (type === undefined) return text;
-    const { decimal } = this.#wishes;
-    if (type === "number" && decimal === undefined && text.includes(",")) {
+  #convertInside(parent: string, value: DocumentValue, notes: ReadNotes): DocumentValue {
+    if (Array.isArray(value))
+      return value.map((each: DocumentValue) => this.#convertInside(parent, each, notes));
+    if (!isDocument(value)) return value;
+    return documentOf(
+      entriesOf(value).flatMap(([name, member]): [string, DocumentValue][] => {
+        const converted = this.#convert(`${parent}.${name}`, member, notes, false);
+        return converted === undefined ? [] : [[name, converted]];
+      }),
+    );
+  }
+
+  /** @throws {UnfitValue} if the value cannot have that type. */
+  #asType(
+    name: string,
+    value: DocumentValue,
+    type: ColumnType,
+    notes: ReadNotes,
+  ): DocumentValue | undefined {
+    if (typeof value === "string") return this.#readString(name, value, type, notes);
+    const own = columnTypeOf(value);
+    const wanted = type in DATE_EXAMPLES ? "date" : type;
+    if (value === null || type === "json" || own === wanted) return value;
+    if (type === "number" && isNumberType(own)) return value;
+    if (Array.isArray(value))
+      return value.map((each: DocumentValue) => this.#asType(name, each, type, notes) ?? null);
+    if (isNumberType(own))
+      return valueOf(fieldOf(value), { ...this.#readingOf(name, type), decimal: "." }, notes);
+    throw new UnfitValue(`${toJson(value).slice(0, 60)} in ${name} is not ${describeType(type)}`);
+  }
+
+  #readString(
+    name: string,
+    value: string,
+    type: ColumnType,
+    notes: ReadNotes,
+  ): DocumentValue | undefined {
+    if (isNumberType(type) && this.#wishes.decimal === undefined && value.includes(",")) {
       const advice = "specify the decimal separator with --decimal . or --decimal ,";
-      throw new UnfitValue(`${JSON.stringify(text)} in ${name} is ambiguous; ${advice}`);
+      throw new UnfitValue(`${JSON.stringify(value)} in ${name} is ambiguous; ${advice}`);
     }
-    return valueOf(text.trim(), { name, type, decimal: decimal ?? "." }, notes);
+    const text = value.trim();
+    return text === "" ? undefined : valueOf(text, this.#readingOf(name, type), notes);
+  }
+
+  #readingOf(name: string, type: ColumnType): FieldReading {
+    const { decimal = ".", timeZone } = this.#wishes;
+    return { name, type, decimal, timeZone, wholes: "as-written" };
   }
 }
 

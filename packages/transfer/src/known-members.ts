@@ -6,8 +6,14 @@ import {
   bsonTypeOf,
   entriesOf,
   isDocument,
+  memberOf,
   toJson,
 } from "@kvs/codec/internal";
+import { chosenType } from "./column-typing.ts";
+import type { ColumnWishes } from "./csv-columns.ts";
+import { rowNumberOf } from "./earlier-rows.ts";
+import { columnTypeOf } from "./field-values.ts";
+import type { ColumnType } from "./source-format.ts";
 import type { SourceRecord } from "./source-record.ts";
 import { shellWord } from "./shell-word.ts";
 
@@ -32,33 +38,48 @@ interface Value {
  * one is right.
  */
 export class KnownMembers {
-  /** Of the documents, by name: one value of each type. */
-  readonly #known: ReadonlyMap<string, readonly Value[]>;
+  /** Of the documents, by path: one value of each type. */
+  readonly #known = new Map<string, readonly Value[]>();
+  /** By path: the types of all documents, and those that a file without ids takes over. */
+  readonly #types = new Map<string, Record<"all" | "meant", Set<ColumnType>>>();
   readonly #new = new Set<string>();
   /** By name: the first value of a type that no document has. */
   readonly #others = new Map<string, Value & { readonly line: number }>();
   #recordsLeft = RECORDS_SEEN;
 
-  private constructor(known: ReadonlyMap<string, readonly Value[]>) {
-    this.#known = known;
-  }
-
-  /** Looks at the first documents of a collection. */
-  static async of(first: (limit: number) => AsyncIterable<object>): Promise<KnownMembers> {
-    const known = new Map<string, Value[]>();
+  /**
+   * Looks at the first documents of a collection.
+   *
+   * @param name What the ids of the file's records begin with.
+   */
+  async load(first: (limit: number) => AsyncIterable<object>, name: string): Promise<void> {
     const endMs = performance.now() + LOOK_MS;
     for await (const document of first(DOCUMENTS_SEEN)) {
-      for (const [name, member] of entriesOf(document as AnyDocument)) {
-        const type = typeOf(member);
-        const values = known.get(name) ?? [];
-        if (values.some((each) => each.type === type) || known.size >= NAMES_MAX) continue;
-        const value = type === undefined ? [] : [{ type, shown: show(member) }];
-        known.set(name, [...values, ...value]);
-      }
+      const isOwn = rowNumberOf(memberOf(document as AnyDocument, "_id"), name) !== undefined;
+      for (const [path, member] of membersOf(document)) this.#learn(path, member, isOwn);
       if (performance.now() > endMs) break;
     }
-    return new KnownMembers(known);
   }
+
+  /** @param isOwn Whether an earlier import of this file has stored the value. */
+  #learn(path: string, member: DocumentValue, isOwn: boolean): void {
+    if (!this.#known.has(path) && this.#known.size >= NAMES_MAX) return;
+    const type = typeOf(member);
+    const values = this.#known.get(path) ?? [];
+    const isNew = type !== undefined && !values.some((each) => each.type === type);
+    this.#known.set(path, isNew ? [...values, { type, shown: show(member) }] : values);
+    if (member === null || member === "") return;
+    const types = this.#types.get(path) ?? { all: new Set(), meant: new Set() };
+    this.#types.set(path, types);
+    types.all.add(columnTypeOf(member));
+    // One "n/a" may have made strings of a column, and the file may be here again to correct that.
+    if (!isOwn || typeof member !== "string") types.meant.add(columnTypeOf(member));
+  }
+
+  /** The types of a field, for the option `storedTypes` of `readSource`. */
+  readonly storedTypes = (field: string, isExport: boolean): ColumnType[] => [
+    ...(this.#types.get(field)?.[isExport ? "all" : "meant"] ?? []),
+  ];
 
   /** Passes records on, and looks at the first of them. */
   async *compare(records: AsyncIterable<SourceRecord>): AsyncGenerator<SourceRecord> {
@@ -68,30 +89,42 @@ export class KnownMembers {
     }
   }
 
-  #note({ document = {}, line }: SourceRecord): void {
-    for (const [name, member] of entriesOf(document as AnyDocument)) {
-      if (this.#others.has(name) || this.#new.has(name)) continue;
-      const values = this.#known.get(name);
-      const type = typeOf(member);
-      if (values === undefined) {
-        if (this.#new.size < NAMES_MAX) this.#new.add(name);
-      } else if (
-        type !== undefined &&
-        values.length > 0 &&
-        !values.some((each) => each.type === type)
-      ) {
-        this.#others.set(name, { type, shown: show(member), line });
-      }
+  #note({ document = {}, line, untyped }: SourceRecord): void {
+    for (const [name, member, parent] of membersOf(document)) {
+      // The importer matches the ids of CSV with the stored ones.
+      if (name === "_id" && untyped !== undefined) continue;
+      if (this.#known.has(name)) this.#compareType(name, member, line);
+      // Of a new object, only the name is reported.
+      else if (this.#new.size < NAMES_MAX && (parent === undefined || this.#known.has(parent)))
+        this.#new.add(name);
     }
+  }
+
+  #compareType(name: string, member: DocumentValue, line: number): void {
+    const values = this.#known.get(name)!;
+    const type = typeOf(member);
+    if (type === undefined || values.length === 0 || this.#others.has(name)) return;
+    if (!values.some((each) => each.type === type))
+      this.#others.set(name, { type, shown: show(member), line });
   }
 
   /**
    * What differs, and the options that change it.
    *
    * @param hasTextIds Whether the ids of the records were stored as texts.
+   * @param replacing Present if the records replace documents. Such a file may bring new fields, and the types that its caller has chosen.
    */
-  hints(hasTextIds: boolean): string[] {
+  hints(hasTextIds: boolean, replacing?: Partial<ColumnWishes>): string[] {
     if (hasTextIds) this.#others.delete("_id");
+    if (replacing !== undefined) {
+      const { types = new Map(), renames = new Map() } = replacing;
+      const oldNames = new Map([...renames].map(([old, name]) => [name, old]));
+      for (const name of this.#others.keys()) {
+        const chosen = chosenType(oldNames.get(name) ?? name, { types, renames });
+        if (chosen !== undefined) this.#others.delete(name);
+      }
+      this.#new.clear();
+    }
     const byLetters = new Map([...this.#known.keys()].map((name) => [lettersOf(name), name]));
     const renames: string[] = [];
     const added: string[] = [];
@@ -112,6 +145,18 @@ export class KnownMembers {
     }
     if (added.length > 0) hints.push(`fields that are new to the collection: ${added.join(", ")}`);
     return hints;
+  }
+}
+
+/** The fields of a document and of the objects in it, each with its path and that of its object. */
+function* membersOf(
+  document: object,
+  parent?: string,
+): Generator<[path: string, value: DocumentValue, parent: string | undefined]> {
+  for (const [name, value] of entriesOf(document as AnyDocument)) {
+    const path = parent === undefined ? name : `${parent}.${name}`;
+    yield [path, value, parent];
+    if (isDocument(value)) yield* membersOf(value, path);
   }
 }
 

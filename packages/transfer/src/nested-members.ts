@@ -1,52 +1,100 @@
+/** Columns such as `address.city` and `tags[0]`, which name a place inside a document. */
 import {
   type AnyDocument,
   type DocumentValue,
   UnfitValue,
   documentOf,
   entriesOf,
+  isDocument,
 } from "@kvs/codec/internal";
 import { shellWord } from "./shell-word.ts";
 
-/** A document that is being put together. It has a class of its own, since a value in JSON may be a Map, too. */
-class Members extends Map<string, Members | DocumentValue> {}
+/** The names of fields, and the positions in lists, that lead to a value. */
+export type Path = readonly (string | number)[];
 
-/** Whether a column's name is a path such as `address.city`. `No.` and `max. load` are names. */
-export function isPath(name: string): boolean {
+/** A document or list that is being put together. It has a class of its own, since a value in JSON may be a Map, too. */
+class Members extends Map<string | number, Members | DocumentValue> {}
+
+const POSITION = /^(?:0|[1-9]\d*)$/;
+
+/**
+ * The paths of a file's columns. `No.` and `max. load` are plain names. Numbers are positions, as in
+ * Compass's `tags[0]` and mongoexport's `tags.0`, if they count from 0 without a gap: `sales.2026` is a field.
+ */
+export function pathsOf(names: readonly string[]): Path[] {
+  const split = names.map(partsOf);
+  const children = new Map<string, Set<string>>();
+  for (const parts of split) {
+    for (let at = 1; at < parts.length; at++) {
+      const parent = parts.slice(0, at).join(".");
+      children.set(parent, (children.get(parent) ?? new Set<string>()).add(parts[at]!));
+    }
+  }
+  const lists = new Set(
+    [...children].flatMap(([parent, keys]) =>
+      [...keys].every((key) => POSITION.test(key) && Number(key) < keys.size) ? parent : [],
+    ),
+  );
+  return split.map((parts, column) => {
+    const path = parts.map((part, at) =>
+      at > 0 && lists.has(parts.slice(0, at).join(".")) ? Number(part) : part,
+    );
+    return path.some((part) => typeof part === "number") ? path : dottedPartsOf(names[column]!);
+  });
+}
+
+function partsOf(name: string): string[] {
+  const parts = dottedPartsOf(name.replaceAll(/\[(\d+)\](?=$|[.[])/g, ".$1"));
+  return parts.length > 1 ? parts : [name];
+}
+
+function dottedPartsOf(name: string): string[] {
   const parts = name.split(".");
-  return parts.length > 1 && parts.every((part) => part !== "" && part === part.trim());
+  return parts.every((part) => part !== "" && part === part.trim()) ? parts : [name];
+}
+
+/** The values of a document that an export gives a column each. Lists and empty objects count as one value. */
+export function* valuesOf(
+  document: AnyDocument,
+  parent: readonly string[] = [],
+): Generator<[path: string[], value: DocumentValue]> {
+  for (const [name, value] of entriesOf(document)) {
+    if (isDocument(value) && entriesOf(value).length > 0) yield* valuesOf(value, [...parent, name]);
+    else yield [[...parent, name], value];
+  }
 }
 
 /**
- * A record of CSV whose columns `address.city` and `address.zip` have become members of `address`, where filters look for them.
+ * The document that has each value at its path. A position without a value becomes `null`, unless it
+ * is at the end of its list.
  *
- * @throws {UnfitValue} if the record has a value for `address`, too.
+ * @throws {UnfitValue} if two values have the same path, or one would lie inside another.
  */
-export function nestMembers(record: object): object {
-  const entries = entriesOf(record as AnyDocument);
-  if (!entries.some(([name]) => name.includes("."))) return record;
+export function nestMembers(values: Iterable<readonly [Path, DocumentValue]>): AnyDocument {
   const top = new Members();
-  for (const [name, value] of entries) {
-    const path = isPath(name) ? name.split(".") : [name];
+  for (const [path, value] of values) {
     let members = top;
-    for (const [at, part] of path.slice(0, -1).entries()) {
-      const inner = members.get(part) ?? new Members();
+    for (let at = 0; at < path.length - 1; at++) {
+      if (!members.has(path[at]!)) members.set(path[at]!, new Members());
+      const inner = members.get(path[at]!);
       if (!(inner instanceof Members)) throw bothWays(path.slice(0, at + 1).join("."));
-      members.set(part, inner);
       members = inner;
     }
-    if (members.has(path.at(-1)!)) throw bothWays(name);
+    const other = members.get(path.at(-1)!);
+    if (other instanceof Members) throw bothWays(path.join("."));
+    if (other !== undefined) throw new UnfitValue(`two fields would be named ${path.join(".")}`);
     members.set(path.at(-1)!, value);
   }
-  return toDocument(top);
+  return toValue(top) as AnyDocument;
 }
 
-function toDocument(members: Members): AnyDocument {
-  return documentOf(
-    [...members].map(([name, value]): [string, DocumentValue] => [
-      name,
-      value instanceof Members ? toDocument(value) : value,
-    ]),
-  );
+function toValue(members: Members | DocumentValue): DocumentValue {
+  if (!(members instanceof Members)) return members;
+  const keys = [...members.keys()];
+  if (keys.length === 0 || !keys.every((key) => typeof key === "number"))
+    return documentOf(keys.map((key) => [String(key), toValue(members.get(key)!)]));
+  const length = keys.reduce((most, key) => Math.max(most, key)) + 1;
+  return Array.from({ length }, (_, at) => toValue(members.get(at) ?? null));
 }
 
 function bothWays(name: string): UnfitValue {

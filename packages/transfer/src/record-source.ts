@@ -8,7 +8,7 @@ import {
   spreadProperties,
 } from "./geojson.ts";
 import { JsonMembers, renameMembers } from "./json-members.ts";
-import { isPath, nestMembers } from "./nested-members.ts";
+import { checkTimeZone } from "./local-times.ts";
 import { type CsvTable, type CsvWishes, readCsv, readCsvStream, surveyCsv } from "./read-csv.ts";
 import type { SourceFormat } from "./source-format.ts";
 import type { SourceRecord } from "./source-record.ts";
@@ -25,6 +25,8 @@ export interface SourceFile {
   readonly path: string;
   /** Whether `open` may be called a second time. */
   readonly isRepeatable: boolean;
+  /** Whether these are only the first lines of the file, as in a preview. */
+  readonly isCut?: boolean;
   /** The result is read at once: a stream of Node.js that fails before anyone listens ends the process. */
   readonly open: () => AsyncIterable<Uint8Array>;
 }
@@ -75,15 +77,15 @@ export function readSource(file: SourceFile, options: Partial<SourceWishes> = {}
   const { path } = file;
   const wishes = { ...NO_WISHES, ...options };
   const format = wishes.format ?? formatOf(path) ?? askForFormat(path);
+  if (wishes.timeZone !== undefined) checkTimeZone(wishes.timeZone);
   const isTwice = format === "csv" && file.isRepeatable;
   let table: CsvTable | undefined;
   const members = format === "csv" ? undefined : new JsonMembers(wishes);
   const open = (): AsyncIterable<Uint8Array> => asUtf8(file.open(), path, wishes.encoding);
   const readTable = async function* (): AsyncGenerator<SourceRecord> {
-    if (!isTwice)
-      yield* readCsvStream(await checkCsv(open(), path), wishes, (found) => (table = found));
+    if (!isTwice) yield* readCsvStream(checkCsv(open(), path), wishes, (found) => (table = found));
     else {
-      table = await surveyCsv(await checkCsv(open(), path), wishes);
+      table = await surveyCsv(() => checkCsv(open(), path), wishes, file.isCut !== true);
       if (table !== undefined) yield* readCsv(open(), table);
     }
   };
@@ -99,44 +101,38 @@ export function readSource(file: SourceFile, options: Partial<SourceWishes> = {}
     const texts = isMap
       ? splitJson(listOfFeatures(begun.chunks))
       : splitValues(begun, format, guessedFor);
-    const records = reshaped(parseRecords(texts, known, areFeatures), renames, false);
+    const parsed = parseRecords(texts, known, areFeatures);
+    const records =
+      renames.size === 0 ? parsed : reshapeEach(parsed, (each) => renameMembers(each, renames));
     yield* areFeatures ? reshapeEach(records, gatherProperties) : records;
   };
   return {
-    records: members === undefined ? reshaped(readTable(), renames, true) : readValues(members),
+    records: members === undefined ? readTable() : readValues(members),
     areFeatures: () => areFeatures,
     passCount: isTwice ? 2 : 1,
     columns: () => table?.columns,
-    hints: () => members?.hints() ?? hintsOnColumns(table?.columns ?? [], renames),
+    hints: () => members?.hints() ?? (table === undefined ? [] : hintsOnTable(table)),
   };
 }
 
-function hintsOnColumns(
-  columns: readonly Column[],
-  renames: ReadonlyMap<string, string>,
-): string[] {
-  const hints = columns.flatMap((each) => hintsOn(each, renames));
-  return hasNames(columns) ? hints : [NAMELESS, ...hints];
+function hintsOnTable(table: CsvTable): string[] {
+  const hints = [...table.hints, ...table.columns.flatMap(hintsOn)];
+  return hasNames(table.columns) ? hints : [NAMELESS, ...hints];
 }
 
-function hintsOn({ name, hints }: Column, renames: ReadonlyMap<string, string>): readonly string[] {
-  if (renames.has(name) || !name.includes(".") || isPath(name)) return hints;
+function hintsOn({ name, field, path, hints }: Column): readonly string[] {
+  if (path.some((part) => /\[\d+\]$/.test(String(part)))) {
+    const reason = "its positions do not count from 0 without a gap";
+    return [
+      ...hints,
+      `${name} is not stored in a list, because ${reason}; change the name with --rename`,
+    ];
+  }
+  if (path.length > 1 || !field.includes(".")) return hints;
   return [
     ...hints,
     `${name} has a dot in its name, so filters cannot refer to it; change the name with --rename`,
   ];
-}
-
-/** Members get their new names first, so that a column of CSV can be renamed to a path, or away from one. */
-function reshaped(
-  records: AsyncIterable<SourceRecord>,
-  renames: ReadonlyMap<string, string>,
-  isCsv: boolean,
-): AsyncIterable<SourceRecord> {
-  const renamed = (document: object): object =>
-    renames.size === 0 ? document : renameMembers(document, renames);
-  if (isCsv) return reshapeEach(records, (document) => nestMembers(renamed(document)));
-  return renames.size === 0 ? records : reshapeEach(records, renamed);
 }
 
 async function* reshapeEach(
@@ -195,17 +191,17 @@ function spansLines(head: string): boolean {
 }
 
 /** @throws {TransferFailure} if a file that is called CSV holds something else. */
-async function checkCsv(
+async function* checkCsv(
   chunks: AsyncIterable<Uint8Array>,
   path: string,
-): Promise<AsyncIterable<Uint8Array>> {
+): AsyncGenerator<Uint8Array> {
   const begun = await peek(chunks, HEAD_BYTES);
   const head = new TextDecoder().decode(begun.head);
   if (/^\s*(?:\[\s*)?\{\s*["}]/.test(head))
     throw new TransferFailure(`${titleOf(path)} contains JSON, not CSV; pass --format json`);
   if (/^\s*<(?:!doctype|html|\?xml)/i.test(head))
     throw new TransferFailure(`${titleOf(path)} contains HTML or XML, not CSV`);
-  return begun.chunks;
+  yield* begun.chunks;
 }
 
 /** What a message calls a file. */

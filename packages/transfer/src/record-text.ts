@@ -17,6 +17,7 @@ const NOT_UTF8 =
 export class RecordBytes {
   #parts: Uint8Array[] = [];
   #length = 0;
+  readonly #decoder = new TextDecoder("utf-8", { fatal: true });
 
   push(bytes: Uint8Array): void {
     this.#length += bytes.length;
@@ -31,7 +32,7 @@ export class RecordBytes {
     this.#length = 0;
     if (isTooLong) return { text: "", line, problem: "the record is too large to be a document" };
     try {
-      const text = new TextDecoder("utf-8", { fatal: true }).decode(concatBytes(parts));
+      const text = this.#decoder.decode(parts.length === 1 ? parts[0] : concatBytes(parts));
       return { text, line, problem: undefined };
     } catch {
       return { text: "", line, problem: NOT_UTF8 };

@@ -6,6 +6,9 @@ export const SOURCE_FORMATS: readonly SourceFormat[] = ["json", "jsonl", "csv", 
 export const COLUMN_TYPES = [
   "text",
   "number",
+  "double",
+  "long",
+  "decimal",
   "boolean",
   "date",
   "dmy",
@@ -15,6 +18,7 @@ export const COLUMN_TYPES = [
   "unix-ms",
   "unix-us",
   "unix-ns",
+  "objectId",
   "json",
 ] as const;
 export type ColumnType = (typeof COLUMN_TYPES)[number];

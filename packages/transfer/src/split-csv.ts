@@ -1,3 +1,4 @@
+import { UNCLOSED_QUOTE } from "./csv-fields.ts";
 import { RecordBytes, type RecordText, withoutMark } from "./record-text.ts";
 
 const NEWLINE = 0x0a;
@@ -14,18 +15,21 @@ const QUOTE = 0x22;
  * good ones after a field with text behind its closing quote. Called for each record alone, it took 27 µs for three fields.
  *
  * @param delimiter A byte, known once the first line is: fields end there.
+ * @param hasQuotes Whether quotes may enclose a field. If not, each line is a record.
  */
 export async function* splitCsv(
   chunks: AsyncIterable<Uint8Array>,
   isDelimiter: (byte: number) => boolean,
+  hasQuotes: boolean,
 ): AsyncGenerator<RecordText> {
-  const splitter = new CsvSplitter(isDelimiter);
+  const splitter = new CsvSplitter(isDelimiter, hasQuotes);
   for await (const chunk of withoutMark(chunks)) yield* splitter.push(chunk);
   yield* splitter.end();
 }
 
 class CsvSplitter {
   readonly #isDelimiter: (byte: number) => boolean;
+  readonly #hasQuotes: boolean;
   readonly #record = new RecordBytes();
   #line = 1;
   #startLine = 1;
@@ -33,8 +37,9 @@ class CsvSplitter {
   /** Where we are: at the beginning of a field, in one, in quotes, or behind a quote within those. */
   #place: "start" | "plain" | "quoted" | "behind-quote" = "start";
 
-  constructor(isDelimiter: (byte: number) => boolean) {
+  constructor(isDelimiter: (byte: number) => boolean, hasQuotes: boolean) {
     this.#isDelimiter = isDelimiter;
+    this.#hasQuotes = hasQuotes;
   }
 
   *push(chunk: Uint8Array): Generator<RecordText> {
@@ -58,14 +63,14 @@ class CsvSplitter {
   *end(): Generator<RecordText> {
     const isOpen = this.#place === "quoted";
     for (const record of this.#take()) {
-      yield isOpen ? { ...record, problem: "a quote is not closed" } : record;
+      yield isOpen ? { ...record, problem: UNCLOSED_QUOTE } : record;
     }
   }
 
   #next(byte: number): "start" | "plain" | "quoted" | "behind-quote" {
     if (this.#place === "quoted") return byte === QUOTE ? "behind-quote" : "quoted";
     // A quote opens a field at its beginning; within quotes, two of them stand for one.
-    if (byte === QUOTE && this.#place !== "plain") return "quoted";
+    if (byte === QUOTE && this.#place !== "plain" && this.#hasQuotes) return "quoted";
     if (this.#isDelimiter(byte)) return "start";
     return byte === SPACE && this.#place === "start" ? "start" : "plain"; // a, "b"
   }

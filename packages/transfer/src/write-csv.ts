@@ -1,14 +1,11 @@
 /** Documents as CSV (RFC 4180): a column for each path that leads to a value, as `kvsctl import` reads them. */
-import {
-  type AnyDocument,
-  type DocumentValue,
-  entriesOf,
-  isDate,
-  isDocument,
-  toJson,
-} from "@kvs/codec/internal";
+import { type AnyDocument, type DocumentValue } from "@kvs/codec/internal";
 import { quote } from "@kvs/env/internal";
 import { needsApostrophe, textFormulaOf } from "./csv-fields.ts";
+import { CsvLimits } from "./csv-limits.ts";
+import { isNumberType } from "./field-numbers.ts";
+import { columnTypeOf, fieldOf } from "./field-values.ts";
+import { valuesOf } from "./nested-members.ts";
 import { TransferFailure } from "./transfer-failure.ts";
 
 /** As many as a sheet of Excel has. Documents that use names as keys would have a column for each key. */
@@ -23,7 +20,7 @@ const CODE = /^(?:0\d+|\d+E\d+|\d\d?\/\d\d?|\d{16,})$/i;
 export async function columnsOf(documents: AsyncIterable<object>): Promise<string[]> {
   const columns = new Set(["_id"]);
   for await (const document of documents) {
-    for (const [path] of valuesOf(document as AnyDocument)) columns.add(path);
+    for (const [path] of valuesOf(document as AnyDocument)) columns.add(path.join("."));
     if (columns.size > COLUMNS_MAX) {
       const reason = `the documents have more than ${COLUMNS_MAX} different fields`;
       throw new TransferFailure(`${reason}; export to .jsonl or .json`);
@@ -35,6 +32,7 @@ export async function columnsOf(documents: AsyncIterable<object>): Promise<strin
 /** Writes the lines of one table, without their ends. */
 export class CsvWriter {
   readonly #columns: ReadonlyMap<string, number>;
+  readonly #limits: CsvLimits;
   readonly #isVerbatim: boolean;
   readonly #isForSpreadsheet: boolean;
   #hasWarnedOfCode = false;
@@ -52,44 +50,52 @@ export class CsvWriter {
   ) {
     this.#isForSpreadsheet = isForSpreadsheet;
     this.#columns = new Map(columns.map((name, at) => [name, at]));
+    this.#limits = new CsvLimits(columns);
     this.#isVerbatim = isVerbatim;
     this.#onLoss = onLoss;
   }
 
   header(): string {
-    return [...this.#columns.keys()].map((name) => this.#text(name)).join(",");
+    return [...this.#columns.keys()].map((name) => quoted(this.#text(name))).join(",");
   }
 
   record(document: object): string {
     const fields = Array.from({ length: this.#columns.size }, () => "");
-    for (const [path, value] of valuesOf(document as AnyDocument)) {
+    for (const [names, value] of valuesOf(document as AnyDocument)) {
+      const path = names.join(".");
       const at = this.#columns.get(path);
       if (at === undefined) {
         this.#onLoss(
           `${quote(path)} was added during the export, so it has no column and was omitted`,
         );
-      } else if (fields[at] === "") fields[at] = this.#field(value);
-      else this.#onLoss(`a document has two values for ${quote(path)}; one was omitted`);
+      } else if (fields[at] === "") {
+        const field = this.#field(value);
+        this.#limits.note(at, names.length, value, field);
+        fields[at] = quoted(field);
+      } else this.#onLoss(`a document has two values for ${quote(path)}; one was omitted`);
     }
     return fields.join(",");
   }
 
+  /** Call it after the last record. It says what an import into a new collection would not get back, if anything. */
+  limits(): string | undefined {
+    return this.#limits.message();
+  }
+
   #field(value: DocumentValue): string {
-    if (value === null) return "";
     if (typeof value === "string") return this.#text(value);
-    if (isDate(value)) return value.toISOString();
-    const json = toJson(value);
-    // Numbers and ids are written without the wrapper that tells their type in JSON.
-    const [, number] = /^\{"\$(?:oid|bigint|number\w*)":"([^"]*)"\}$/.exec(json) ?? [];
+    const field = fieldOf(value);
+    if (!this.#isForSpreadsheet) return field;
     // A spreadsheet keeps 15 digits. That is enough for a measurement, but not for an id or an amount.
-    const digits = (number ?? json).replaceAll(/[-.]/g, "");
-    const isLong = (number !== undefined || Number.isSafeInteger(value)) && digits.length > 15;
-    return quoted(this.#isForSpreadsheet && isLong ? `="${number ?? json}"` : (number ?? json));
+    const type = columnTypeOf(value);
+    const isExact = type === "double" ? Number.isSafeInteger(value) : isNumberType(type);
+    const isLong = (isExact || type === "objectId") && field.replaceAll(/[-.]/g, "").length > 15;
+    return isLong ? `="${field}"` : field;
   }
 
   #text(text: string): string {
     const formula = this.#isForSpreadsheet ? textFormulaOf(text) : undefined;
-    if (formula !== undefined) return quoted(formula);
+    if (formula !== undefined) return formula;
     if (!this.#isVerbatim && !this.#hasWarnedOfCode && CODE.test(text)) {
       this.#hasWarnedOfCode = true;
       const shown = quote(text.slice(0, 20));
@@ -97,22 +103,13 @@ export class CsvWriter {
         `a spreadsheet would change strings such as ${shown} (--spreadsheet preserves them)`,
       );
     }
-    if (this.#isVerbatim || !needsApostrophe(text)) return quoted(text);
+    if (this.#isVerbatim || !needsApostrophe(text)) return text;
     const shown = quote(text.slice(0, 20));
     this.#onLoss(
       `${shown} was prefixed with ' so that spreadsheets do not run it as a ` +
         "formula (--verbatim omits the prefix, and an import removes it)",
     );
-    return quoted(`'${text}`);
-  }
-}
-
-/** Lists and empty objects count as one value. */
-function* valuesOf(document: AnyDocument, prefix = ""): Generator<[string, DocumentValue]> {
-  for (const [name, value] of entriesOf(document)) {
-    if (isDocument(value) && entriesOf(value).length > 0) {
-      yield* valuesOf(value, `${prefix}${name}.`);
-    } else yield [prefix + name, value];
+    return `'${text}`;
   }
 }
 

@@ -12,8 +12,10 @@ import { type SourceRecord } from "../src/source-record.ts";
 /** Stores documents, and may fail after a batch, whether it stored it or not. */
 class FailingCollection implements ImportTarget {
   readonly options = {};
-  readonly find = (): Promise<never> => Promise.reject(new Error("only a time series is searched"));
-  readonly replaceOne = this.find;
+  /** Finds no rows of an earlier import; earlier-rows.test.ts covers those. */
+  readonly find = (): Promise<object[]> => Promise.resolve([]);
+  readonly replaceOne = (): Promise<never> =>
+    Promise.reject(new Error("only points of a time series are replaced by a filter"));
   readonly documents = new Map<string, object>();
   readonly #fails: (call: number) => "before" | "after" | "late" | undefined;
   #calls = 0;
@@ -131,6 +133,20 @@ test("an import that was cut short is gone on with: each record is there once", 
       _id: `f:${String(at + 1).padStart(9, "0")}`,
     })),
   );
+});
+
+test("a stopped import stores the records that it has read before", async () => {
+  const collection = sound();
+  const importer = importerOf(collection, "new");
+  async function* pipe(): AsyncGenerator<SourceRecord> {
+    yield* asRecords(numbered(3));
+    importer.stop();
+    yield* asRecords([{ _id: "late" }]);
+  }
+
+  await importer.run(pipe());
+
+  expect(collection.documents.size).toBe(3);
 });
 
 test("another file of the same name is refused before any of its records is stored", async () => {

@@ -1,3 +1,4 @@
+import { Double } from "@kvs/codec/internal";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeats } from "../../../tools/toolchain/seeds.ts";
@@ -75,7 +76,7 @@ test("a column has one type: numbers if all its fields are", async () => {
     "price,zip,size,phone,big,code\n12.50,01234,-7,+49,1,1e5\n15.25,8000,1.5e-7,1,9007199254740993,2\n";
 
   expect(await documents(text)).toEqual([
-    { price: 12.5, zip: "01234", size: -7, phone: "+49", big: "1", code: "1e5" },
+    { price: 12.5, zip: "01234", size: new Double(-7), phone: "+49", big: "1", code: "1e5" },
     { price: 15.25, zip: "8000", size: 1.5e-7, phone: "1", big: "9007199254740993", code: "2" },
   ]);
 });
@@ -87,13 +88,13 @@ test("the caller may say which type a column has; what does not fit is a problem
     ["on", "boolean"],
     ["*", "text"],
   ] as const);
-  const text = "big,at,on,n\n9007199254740993,2026-01-31,TRUE,1\nmany,,,\n,31.1.2026,,\n,,yes,\n";
+  const text = "big,at,on,n\n9007199254740993,2026-01-31,TRUE,1\nmany,,,\n,31.1.2026,,\n,,maybe,\n";
 
   expect(await documents(text, { types })).toEqual([
     { big: 9007199254740993n, at: new Date("2026-01-31"), on: true, n: "1" },
     '"many" in column big is not a number; --type big=text keeps it as a string',
     '"31.1.2026" is not a valid date like 2026-01-31; use the type dmy or mdy if the day or month comes first',
-    '"yes" in column on is not a boolean; --type on=text keeps it as a string',
+    '"maybe" in column on is not a boolean; --type on=text keeps it as a string',
   ]);
   await expect(read("price\n1\n", { types: new Map([["prce", "text"]]) })).rejects.toThrow(
     "there is no column prce; did you mean price?",
@@ -106,7 +107,7 @@ test("dates may have the day or the month first, if the caller says so", async (
     ["b", "mdy"],
   ] as const);
   const text =
-    "a,b\n31.1.2026,1/31/2026\n01/02/2026 14:30,01-02-2026 14:30\n1.13.2026,\n,31/1/2026\n1.1.26,\n";
+    "a,b\n31.1.2026,1/31/2026\n01/02/2026 14:30,01-02-2026 14:30\n1.13.2026,\n,31/1/2026\n1.1.026,\n";
 
   expect(await documents("a\n31.1.2026\n")).toEqual([{ a: "31.1.2026" }]);
   expect(await documents(text, { types })).toEqual([
@@ -114,7 +115,7 @@ test("dates may have the day or the month first, if the caller says so", async (
     { a: new Date("2026-02-01T14:30Z"), b: new Date("2026-01-02T14:30Z") },
     '"1.13.2026" is not a valid date like 31.1.2026',
     '"31/1/2026" is not a valid date like 1/31/2026',
-    '"1.1.26" is not a valid date like 31.1.2026',
+    '"1.1.026" is not a valid date like 31.1.2026',
   ]);
 });
 
@@ -146,7 +147,7 @@ test("dates are read as spreadsheets, people and programs write them", async () 
   const wrong = [
     "31 Foo 2026",
     "30 Feb 2026",
-    "31 Jan 26",
+    "31 Jan 026",
     "Jan 2026",
     "2026/1-31",
     "2026-01-31 13 PM",
@@ -236,7 +237,7 @@ test.each(["$", "kg", "[m/s]", "°C"])("a line of units such as %s is refused", 
 test("digits and signs of other keyboards are numbers", async () => {
   expect(await documents("a,b\n１２．５０,\u22121.5\n7,8\n")).toEqual([
     { a: 12.5, b: -1.5 },
-    { a: 7, b: 8 },
+    { a: new Double(7), b: new Double(8) },
   ]);
 });
 
@@ -331,8 +332,9 @@ test("of a long stream the beginning tells the types; memory does not grow with 
   expect(last).toMatchObject({ number: 2_002, document: { n: 1, t: "x" } });
 });
 
-test("an _id stays text, an empty field is left out", async () => {
-  expect(await documents("_id,a,b\n7,,x\n")).toEqual([{ _id: "7", b: "x" }]);
+test("an _id is a number only if all are integers, and an empty field is left out", async () => {
+  expect(await documents("_id,a,b\n7,,x\n")).toEqual([{ _id: 7, b: "x" }]);
+  expect(await documents("_id\n1.1\n1.10\n")).toEqual([{ _id: "1.1" }, { _id: "1.10" }]);
 });
 
 test("a column without a name is called by its place", async () => {
@@ -350,11 +352,11 @@ test("a bad record is named, and spoils no other", async () => {
   expect(
     records.map(({ number, line, document, problem }) => [number, line, document ?? problem]),
   ).toEqual([
-    [1, 2, "field 1 has text after its closing quote"],
+    [1, 2, expect.stringMatching(/^field 1 has text after its closing quote; .*--no-quotes$/)],
     [2, 3, "the record has 3 fields, but should have 2"],
     [3, 4, "the record has 1 field, but should have 2"],
     [4, 5, { a: 7, b: 8 }],
-    [5, 6, "a quote is not closed"],
+    [5, 6, expect.stringMatching(/^a quote is not closed; .*--no-quotes$/)],
   ]);
 });
 

@@ -177,3 +177,104 @@ test("a repeated import leaves a capped collection as it is, and a corrected one
     { at: new Date("2026-03-01") },
   ]);
 });
+
+test("prices are doubles or decimals, and the preview compares a second file with the collection", async () => {
+  const server = await startServer();
+  const page = await openConsole(`${server.origin}/#/data/shop/orders?tab=import`);
+  const orders = (await server.connect("shop")).collection("orders");
+
+  await choose(page, "may.csv", "zip,price,sum,count\n01234,713.00,19.90,1\n10115,12.50,5,2\n");
+  await page.getByLabel("Type of sum").selectOption("decimal");
+  await button(page, "Import").click();
+  await page.getByText("Imported 2 documents.").waitFor();
+  await choose(page, "june.csv", "zip,price,sum,count\n80331,20,7,many\n");
+  await page
+    .getByRole("list", { name: "Differences from the collection" })
+    .getByText('count is a string in line 2 ("many"), but existing documents have a number')
+    .waitFor();
+  await checkLook(page, "data-import-differences");
+  expect(await orders.count()).toBe(2);
+  await page.getByText("Options", { exact: true }).click();
+  await page.getByLabel("Text for missing values").fill("n/a, many");
+  await page.getByText("Differences from the collection").waitFor({ state: "detached" });
+  await button(page, "Import").click();
+  await page.getByText("Imported 1 document.").waitFor();
+
+  const types = { zip: { $type: "string" }, price: { $type: "double" }, sum: { $type: "decimal" } };
+  expect(await orders.count(types as object)).toBe(3);
+});
+
+test("a copy of a file, and a file that has lost a row, are refused before anything is stored", async () => {
+  const server = await startServer();
+  const page = await openConsole(`${server.origin}/#/data/shop/people?tab=import`);
+  const people = (await server.connect("shop")).collection("people");
+  await choose(page, "small.csv", "who\nAnn\nTest\nBo\n");
+  await button(page, "Import").click();
+  await page.getByText("Imported 3 documents.").waitFor();
+
+  await choose(page, "small.csv", "who\nAnn\nBo\n");
+  await page.getByText("2 records").waitFor();
+  await page.getByText("Options", { exact: true }).click();
+  await page.getByLabel("If an _id is taken").selectOption("replace");
+  await button(page, "Import").click();
+  await page.getByRole("alert").getByText("earlier import would be left over").waitFor();
+  await checkLook(page, "data-import-left-over");
+  await choose(page, "small (1).csv", "who\nAnn\nTest\nBo\n");
+  await page.getByText("3 records").waitFor();
+  await button(page, "Import").click();
+  await page.getByRole("alert").getByText("let new ids begin with small.csv to import").waitFor();
+  await page.getByText("Nothing was imported.").waitFor();
+
+  expect(await people.find().toArray()).toMatchObject([
+    { who: "Ann" },
+    { who: "Test" },
+    { who: "Bo" },
+  ]);
+  await page.getByLabel("Allow a copy").check();
+  await button(page, "Import").click();
+  await page.getByText("Imported 3 documents.").waitFor();
+});
+
+test("the options for ids, time zones and quotes apply, and a CSV export comes back after an edit", async () => {
+  const server = await startServer();
+  const page = await openConsole(`${server.origin}/#/data/shop/plays?tab=import`);
+  const plays = (await server.connect("shop")).collection<object, number>("plays");
+  const text =
+    'id,at,title,zip,tags[0],tags[1]\n1,2026-07-01 12:00,"Open,80331,a,b\n2,,Plain,10115,,\n';
+
+  await choose(page, "plays.csv", text);
+  await page.getByRole("alert").getByText("choose “Quotes: Are ordinary characters”").waitFor();
+  await page.getByLabel("Quotes").selectOption("false");
+  await page.getByLabel("Time zone").fill("Europe/Berlin");
+  await field(page, "Field name of id").fill("_id");
+  await page.getByText("use the type “number” for id").waitFor();
+  await page.getByLabel("Type of id").selectOption("number");
+  await page.getByLabel("Type of at").selectOption("date");
+  await page.getByLabel("Type of zip").selectOption("text");
+  await button(page, "Import").click();
+  await page.getByText("Imported 2 documents.").waitFor();
+  await page.getByRole("link", { name: "Show the documents" }).click();
+  await seeCount(page, "2 documents");
+  const file = await exported(page, "csv");
+  await button(page, "Export").click();
+  await page.getByRole("dialog").getByLabel("Format").selectOption("csv");
+  await button(page.getByRole("dialog"), "Export").click();
+  await page.getByText('"zip" needs the type “text” for zip').waitFor();
+  await checkLook(page, "data-export-limits");
+  await button(page, "Done").click();
+  await page.goto(`${server.origin}/#/data/shop/plays?tab=import`);
+  await choose(page, "export.csv", file.replace("Open", "Shut"));
+  await page.getByText("Options", { exact: true }).click();
+  await page.getByLabel("If an _id is taken").selectOption("replace");
+  await button(page, "Import").click();
+  await page.getByText("Imported 0 documents, 1 already present, 1 replaced.").waitFor();
+
+  const at = new Date("2026-07-01T10:00Z");
+  expect(await plays.get(1)).toEqual({
+    _id: 1,
+    at,
+    title: '"Shut',
+    zip: "80331",
+    tags: ["a", "b"],
+  });
+});

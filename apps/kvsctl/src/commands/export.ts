@@ -4,7 +4,7 @@ import { type FileHandle, open, realpath, stat, unlink } from "node:fs/promises"
 import { dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
-import { type ReadNotes, toJson } from "@kvs/codec/internal";
+import { type ReadNotes } from "@kvs/codec/internal";
 import {
   BYTE_ORDER_MARK,
   FEATURES_AFTER,
@@ -14,6 +14,7 @@ import {
   RECORD_BYTES_MAX,
   type SourceFormat,
   columnsOf,
+  exportedJson,
   formatOf,
 } from "@kvs/transfer/internal";
 import { descriptionOf } from "../document-ids.ts";
@@ -49,6 +50,8 @@ export interface Layout {
   readonly after: string;
   /** The file of a collection without documents. */
   readonly empty: string;
+  /** Says, after the last document, what the file cannot hold. */
+  readonly limits?: () => string | undefined;
 }
 
 /**
@@ -82,7 +85,7 @@ export async function exportCollection(
         `kvsctl: the export does not include the rules of ${collection}; save them with kvsctl rules show\n`,
       );
     const documents = (): AsyncIterable<object> =>
-      database.collection(collection).find({}, { exact: format !== "csv" });
+      database.collection(collection).find({}, { exact: true });
     const layout =
       format === "csv"
         ? csvLayout(
@@ -96,7 +99,10 @@ export async function exportCollection(
           )
         : jsonLayout(format, flags, losses);
     const fill = (stream: Writable): Promise<number> => writeDocuments(documents(), layout, stream);
-    return await (file === "-" ? fill(process.stdout) : intoFile(file, fill));
+    const written = await (file === "-" ? fill(process.stdout) : intoFile(file, fill));
+    const limits = layout.limits?.();
+    if (limits !== undefined) process.stderr.write(`kvsctl: ${limits}\n`);
+    return written;
   });
   losses.report();
   if (file === "-") return;
@@ -120,10 +126,13 @@ export function jsonLayout(
   format: Exclude<SourceFormat, "csv">,
   { extendedJson }: JsonFlags,
   losses: Losses,
+  jsonOf: typeof exportedJson = exportedJson,
 ): Layout {
   const textOf = (document: object): string => {
     const notes: ReadNotes = { losses: [] };
-    const text = toJson(format === "geojson" ? featureOf(document) : document, extendedJson, notes);
+    const onLoss = (loss: string): void => void notes.losses.push(loss);
+    const written = format === "geojson" ? featureOf(document, onLoss) : document;
+    const text = jsonOf(written, extendedJson, notes);
     for (const loss of notes.losses) losses.push(`kvsctl: ${loss}`);
     if (text.length > RECORD_BYTES_MAX) {
       losses.push("kvsctl: a document's JSON is too long for kvsctl import to read back");
@@ -142,7 +151,14 @@ export function jsonLayout(
 function csvLayout(writer: CsvWriter, hasMark: boolean): Layout {
   const before = `${hasMark ? BYTE_ORDER_MARK : ""}${writer.header()}\r\n`;
   const textOf = (document: object): string => writer.record(document);
-  return { textOf, before, between: "\r\n", after: "\r\n", empty: before };
+  return {
+    textOf,
+    before,
+    between: "\r\n",
+    after: "\r\n",
+    empty: before,
+    limits: () => writer.limits(),
+  };
 }
 
 /** Lets `fill` write a file; a file that was there stays until the new one is whole and on disk. */

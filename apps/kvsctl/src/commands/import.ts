@@ -5,13 +5,15 @@ import {
   type ColumnType,
   type DecimalMark,
   type ExistingPolicy,
-  type IdPolicy,
   Importer,
   KnownMembers,
+  RowsInTheWay,
   type SourceFormat,
   type SourceWishes,
   TakenId,
   type Tally,
+  idPolicyOf,
+  shellWord,
 } from "@kvs/transfer/internal";
 import { documentsOf, importTargetOf } from "../document-ids.ts";
 import { explain } from "../explain.ts";
@@ -51,7 +53,9 @@ export interface ImportFlags extends JsonFlags {
   readonly rename?: ReadonlyMap<string, string>;
   readonly trim?: boolean;
   readonly unescape?: boolean;
-  readonly null?: string;
+  readonly quotes?: boolean;
+  readonly null?: readonly string[];
+  readonly timeZone?: string;
 }
 
 /** How an import ended. */
@@ -70,7 +74,10 @@ export async function importFile(
   file: string,
   flags: ImportFlags,
 ): Promise<void> {
-  const source = openSource(file, wishesOf(flags), sizeOf(file, collection));
+  const known = new KnownMembers();
+  const wishes = { ...wishesOf(flags), storedTypes: known.storedTypes };
+  const source = openSource(file, wishes, sizeOf(file, collection));
+  const name = flags.name ?? source.name;
   const isNamed = source.isNamed || flags.name !== undefined;
   try {
     await withSource(invocation, async (database) => {
@@ -79,12 +86,13 @@ export async function importFile(
       const losses = new Losses();
       const progress = new ImportProgress({ totalBytes, bytesRead, isWanted });
       const into = documentsOf(database, collection);
-      const known = await KnownMembers.of((limit) => into.find({ limit }));
+      await known.load((limit) => into.find({ limit }, { exact: true }), name);
       const importer = new Importer({
         collection: await importTargetOf(database, collection),
-        name: flags.name ?? source.name,
+        name,
+        refusesCopy: source.isNamed && flags.name === undefined,
         onExisting: policyOf(flags, isNamed),
-        ids: idPolicyOf(flags),
+        ids: idPolicyOf(wishes) ?? (flags.extendedJson === undefined ? "as-stored" : "as-given"),
         matchesByTime: flags.byTime ?? false,
         reread: source.reread,
         stopsOnError: flags.stopOnError ?? false,
@@ -93,11 +101,10 @@ export async function importFile(
         onStored: (tally) => progress.note(storedOf(tally)),
       });
       const records = known.compare(source.records);
-      const ending = await run(importer, { ...source, records }, progress, isNamed);
+      const ending = await run(importer, { ...source, records }, progress, { isNamed, collection });
       losses.report();
       const columns = source.columns() ?? [];
-      // A corrected file differs from what it replaces, as it should.
-      const differences = flags.replace === true ? [] : known.hints(importer.hasTextIds);
+      const differences = known.hints(importer.hasTextIds, flags.replace ? wishes : undefined);
       const hints = [...source.hints(), ...importer.hints(), ...differences];
       await report(invocation, importer, { ...ending, isNamed, columns, hints });
     });
@@ -119,6 +126,8 @@ function wishesOf(flags: ImportFlags): SourceWishes {
     trims: flags.trim ?? false,
     nullText: flags.null,
     unescapes: flags.unescape,
+    quotes: flags.quotes,
+    timeZone: flags.timeZone,
   };
 }
 
@@ -129,11 +138,6 @@ function policyOf({ replace, skip, resume }: ImportFlags, isNamed: boolean): Exi
   return resume === true || isNamed ? "same" : "new";
 }
 
-function idPolicyOf({ type, extendedJson }: ImportFlags): IdPolicy {
-  if (type?.get("_id") === "text") return "text";
-  return extendedJson === undefined ? "as-stored" : "as-given";
-}
-
 function storedOf({ inserted, existing, replaced }: Tally): number {
   return inserted + existing + replaced;
 }
@@ -142,7 +146,7 @@ async function run(
   importer: Importer,
   source: OpenSource,
   progress: ImportProgress,
-  isNamed: boolean,
+  { isNamed, collection }: { readonly isNamed: boolean; readonly collection: string },
 ): Promise<Ending> {
   const startMs = performance.now();
   let stoppedMs: number | undefined;
@@ -161,6 +165,7 @@ async function run(
     await importer.run(source.records);
   } catch (error) {
     if (error instanceof TakenId) throw choice(error, importer);
+    if (error instanceof RowsInTheWay) throw wayOut(error, collection);
     if (storedOf(importer.tally) === 0) throw error;
     const message = `${explain(error)}\n  ${advice(importer, isNamed)}`;
     throw new CommandFailure(message, { cause: error });
@@ -194,6 +199,17 @@ function choice(error: TakenId, { tally, isIntoSeries }: Importer): CommandFailu
       "--by-time      to store a record as a new point if its time or series differs, even with the same id",
     );
   const lines = [`${error.message}; ${stored} stored`, ...choices];
+  return new CommandFailure(lines.join("\n  "), { cause: error });
+}
+
+/** What a caller can do whose file no longer matches the rows of its earlier import. */
+function wayOut(error: RowsInTheWay, collection: string): CommandFailure {
+  const lines = [
+    `${error.message}; nothing was stored`,
+    "to replace the earlier import, delete its documents and import the file again:",
+    `  kvsctl delete ${shellWord(collection)} --filter ${shellWord(error.filter)}`,
+    "to add the records as new documents, pass --name NAME",
+  ];
   return new CommandFailure(lines.join("\n  "), { cause: error });
 }
 
@@ -252,6 +268,10 @@ async function report(
 const PLURALS = {
   text: "text",
   number: "numbers",
+  double: "doubles",
+  long: "longs",
+  decimal: "decimals",
+  objectId: "ObjectIds",
   boolean: "booleans",
   date: "dates",
   dmy: "dates, day first",

@@ -1,5 +1,6 @@
 import { stat } from "node:fs/promises";
 import type { Writable } from "node:stream";
+import { toJson } from "@kvs/codec/internal";
 import { type Environment, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { findStoppedNode } from "@kvs/server/internal";
@@ -52,7 +53,7 @@ export async function exportDiverged(
     const { rowsUpTo, changes } = await stopped.after(forkVersion);
     summary = { forkVersion, changes: 0, unconfirmed: 0, inDoubt: 0, rowsUpTo, ...stopped.logEnd };
     const fill = (stream: Writable): Promise<number> =>
-      writeDocuments(linesOf(changes, summary), jsonLayout("jsonl", flags, losses), stream);
+      writeDocuments(linesOf(changes, summary), jsonLayout("jsonl", flags, losses, toJson), stream);
     summary.changes = await (file === "-" ? fill(process.stdout) : intoFile(file, fill));
   } finally {
     await stopped.close();

@@ -1,10 +1,11 @@
-import { type AnyDocument, toJson } from "@kvs/codec/internal";
+import { type AnyDocument } from "@kvs/codec/internal";
 import {
   BYTE_ORDER_MARK,
   CsvWriter,
   FEATURES_AFTER,
   FEATURES_BEFORE,
   columnsOf,
+  exportedJson,
   featureOf,
 } from "@kvs/transfer/internal";
 import { type VNode } from "preact";
@@ -23,6 +24,7 @@ import { Dialog } from "../../ui/dialog.tsx";
 import { CheckField, SelectField } from "../../ui/field.tsx";
 import { formatCount, formatDocuments } from "../../ui/format.ts";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { inWordsOfForm } from "./import-file.ts";
 import { describeMoment } from "./past-bar.tsx";
 import { type Query } from "./query-bar.tsx";
 
@@ -74,6 +76,7 @@ interface ExportProps {
 export function ExportDialog({ name, query, at, selectedCount, onClose }: ExportProps): VNode {
   const [format, setFormat] = useState<Format>("jsonl");
   const [hasMark, setHasMark] = useState(false);
+  const [limits, setLimits] = useState<string>();
   const [progress, setProgress] = useState("");
   const [losses, setLosses] = useState({ count: 0, first: "" });
   const signal = useClosing();
@@ -85,6 +88,7 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
           .replace("--spreadsheet", "“CSV for spreadsheets”")
           .replace(/ \(--.*\)$/, "");
     };
+    setLimits(undefined);
     let exported = 0;
     const blob = await stoppable(api, signal, (comment) => {
       const body = exactBody({ ...query, comment, pageSize: 1000 });
@@ -92,7 +96,7 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
         documentsOf(api, `${collectionPath(name)}/find`, { body, at, signal }, (count) =>
           setProgress(`${doing}: ${formatCount((exported = count))} documents`),
         );
-      return blobOf(linesOf(format, hasMark, documents, onLoss));
+      return blobOf(linesOf(format, hasMark, documents, { onLoss, onLimits: setLimits }));
     }).finally(() => setProgress(""));
     download(blob, `${name.collection}.${EXTENSIONS[format]}`);
     setProgress(`Exported ${formatDocuments(exported)}.`);
@@ -125,6 +129,7 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
           {losses.count > 1 && `; ${formatCount(losses.count)} such cases in total`}.
         </Notice>
       )}
+      {limits !== undefined && <Notice kind="warning">{inWordsOfForm(limits)}.</Notice>}
       <ErrorNotice error={run.error} />
       <div class="dialog-buttons">
         <Button onClick={onClose}>{run.isBusy ? "Cancel" : "Done"}</Button>
@@ -165,7 +170,7 @@ async function* linesOf(
   format: Format,
   hasMark: boolean,
   documents: (doing: string) => AsyncIterable<AnyDocument>,
-  onLoss: (text: string) => void,
+  { onLoss, onLimits }: Record<"onLoss" | "onLimits", (text: string) => void>,
 ): AsyncGenerator<string> {
   const isForSpreadsheet = format === "spreadsheet";
   if (format === "csv" || isForSpreadsheet) {
@@ -174,18 +179,20 @@ async function* linesOf(
     if (hasMark || isForSpreadsheet) yield BYTE_ORDER_MARK;
     yield `${writer.header()}\r\n`;
     for await (const document of documents("Writing")) yield `${writer.record(document)}\r\n`;
+    const limits = writer.limits();
+    if (limits !== undefined) onLimits(limits);
     return;
   }
   if (format === "geojson") {
     let count = 0;
     yield FEATURES_BEFORE;
     for await (const document of documents("Writing"))
-      yield `${count++ === 0 ? "" : ",\n"}${toJson(featureOf(document))}`;
+      yield `${count++ === 0 ? "" : ",\n"}${exportedJson(featureOf(document, onLoss))}`;
     yield FEATURES_AFTER;
     return;
   }
   const form = format === "canonical" ? format : undefined;
-  for await (const document of documents("Writing")) yield `${toJson(document, form)}\n`;
+  for await (const document of documents("Writing")) yield `${exportedJson(document, form)}\n`;
 }
 
 async function blobOf(lines: AsyncIterable<string>): Promise<Blob> {

@@ -18,6 +18,7 @@ import {
   type SourceRecord,
   type SourceWishes,
   type Tally,
+  idPolicyOf,
   readSource,
   spreadProperties,
 } from "@kvs/transfer/internal";
@@ -50,28 +51,35 @@ export interface Preview {
   readonly documents: readonly AnyDocument[];
   readonly problems: readonly string[];
   readonly hints: readonly string[];
+  /** Where the records differ from the documents that the collection has. */
+  readonly differences: readonly string[];
   readonly recordCount: number;
   /** Whether the whole file was looked at. */
   readonly isWhole: boolean;
 }
 
-/** What the beginning of a file would become. @throws {TransferFailure} */
+/** What the beginning of a file would become, and how it differs from the collection. @throws {TransferFailure} */
 export async function previewFile(
-  file: File,
-  wishes: Wishes,
+  api: Api,
+  plan: ImportPlan,
   signal: AbortSignal,
 ): Promise<Preview> {
+  const { file, wishes } = plan;
+  const known = await loadKnown(api, plan, signal);
   const isWhole = file.size <= PREVIEW_BYTES;
   const head = isWhole ? file : file.slice(0, await endOfLine(file.slice(0, PREVIEW_BYTES)));
   const source = readSource(
-    { path: file.name, isRepeatable: true, open: () => chunksOf(head, signal) },
-    wishes,
+    { path: file.name, isRepeatable: true, isCut: !isWhole, open: () => chunksOf(head, signal) },
+    { ...wishes, storedTypes: known.storedTypes },
   );
   const records: SourceRecord[] = [];
-  for await (const record of source.records) records.push(record);
+  for await (const record of known.compare(source.records)) records.push(record);
   if (!isWhole) records.splice(source.columns() ? -1 : -2); // one may be cut off, and a list of JSON is not closed
   const documents = records.flatMap(({ document }) =>
     document === undefined ? [] : [document as AnyDocument],
+  );
+  const [loss] = records.flatMap(({ line, losses = [] }) =>
+    losses.map((text) => `line ${line}: ${text}`),
   );
   const first = documents.slice(0, PREVIEW_RECORDS);
   return {
@@ -80,10 +88,29 @@ export async function previewFile(
     problems: records.flatMap(({ number, line, problem }) =>
       problem === undefined ? [] : [`record ${number}, line ${line}: ${problem}`],
     ),
-    hints: source.hints(),
+    hints: [...(loss === undefined ? [] : [loss]), ...source.hints()],
+    differences: differencesOf(known, plan),
     recordCount: records.length,
     isWhole,
   };
+}
+
+/** The fields of the collection's first documents. */
+async function loadKnown(api: Api, plan: ImportPlan, signal: AbortSignal): Promise<KnownMembers> {
+  const known = new KnownMembers();
+  if (Object.values(plan.into).includes("")) return known;
+  await known.load(async function* (limit) {
+    const page = await findPage(api, plan.into, { limit }, signal).catch((error: unknown) => {
+      // The name may be half typed, or the role may only write. After other failures, the types would be wrong.
+      if (!isApiError(error) || error.retryable) throw error;
+    });
+    yield* page?.documents ?? [];
+  }, plan.idPrefix);
+  return known;
+}
+
+function differencesOf(known: KnownMembers, { wishes, onExisting }: ImportPlan): string[] {
+  return known.hints(idPolicyOf(wishes) === "text", onExisting === "replace" ? wishes : undefined);
 }
 
 /** The place behind the last line feed, which in UTF-16 may be followed by a zero. */
@@ -119,6 +146,8 @@ export interface ImportPlan {
   readonly onExisting: ExistingPolicy;
   /** What the ids of records without one begin with. */
   readonly idPrefix: string;
+  /** Whether to store records that the collection already has from a file of another name. */
+  readonly allowsCopy: boolean;
   readonly matchesByTime: boolean;
 }
 
@@ -155,19 +184,23 @@ export async function importFile(
       hints: [],
       ...more,
     });
-  const sourceOf = (onRead?: (bytes: number) => void): RecordSource =>
+  const sourceOf = (
+    { storedTypes }: KnownMembers,
+    onRead?: (bytes: number) => void,
+  ): RecordSource =>
     readSource(
       { path: file.name, isRepeatable: true, open: () => chunksOf(file, signal, onRead) },
-      plan.wishes,
+      { ...plan.wishes, storedTypes },
     );
-  const importerOf = (options: CollectionOptions): Importer =>
+  const importerOf = (options: CollectionOptions, known: KnownMembers): Importer =>
     new Importer({
       collection: targetOf(api, into, options),
       name: plan.idPrefix,
+      refusesCopy: !plan.allowsCopy && plan.idPrefix === file.name,
       onExisting: plan.onExisting,
-      ids: plan.wishes.types?.get("_id") === "text" ? "text" : "as-given",
+      ids: idPolicyOf(plan.wishes) ?? "as-given",
       matchesByTime: plan.matchesByTime,
-      reread: () => sourceOf().records,
+      reread: () => sourceOf(known).records,
       stopsOnError: false,
       onProblem: (text) => problems.length < PROBLEMS_SHOWN && problems.push(text),
       onLoss: (text) => losses.length < PREVIEW_RECORDS && losses.push(text),
@@ -180,15 +213,12 @@ export async function importFile(
   signal.addEventListener("abort", () => importer?.stop());
   tell("running");
   try {
-    importer = importerOf(await loadOptions(api, into, signal));
-    const source = sourceOf(onRead);
+    const known = await loadKnown(api, plan, signal);
+    importer = importerOf(await loadOptions(api, into, signal), known);
+    const source = sourceOf(known, onRead);
     totalBytes = Math.max(1, source.passCount * file.size);
-    const known = await KnownMembers.of(async function* (limit) {
-      // A role that may only write gets no hints.
-      yield* (await findPage(api, into, { limit }, signal).catch(() => undefined))?.documents ?? [];
-    });
     await importer.run(known.compare(source.records));
-    const differences = plan.onExisting === "replace" ? [] : known.hints(importer.hasTextIds);
+    const differences = differencesOf(known, plan);
     tell(signal.aborted ? "stopped" : "done", {
       hints: [...losses, ...source.hints(), ...importer.hints(), ...differences],
     });
@@ -271,11 +301,18 @@ async function patiently<T>(call: () => Promise<T>, isRead = false): Promise<T> 
 
 /** The messages of `@kvs/transfer` name kvsctl's flags. These are the fields of the form that stand for them. */
 const FIELDS_OF_FLAGS: readonly (readonly [RegExp, string])[] = [
+  [
+    /pass --name (.+) to import only what is missing, or --name .+ to store them again/,
+    "under “Options”, let new ids begin with $1 to import only what is missing, or choose “Allow a copy”",
+  ],
+  [/pass --name NAME for the ids of new records/, "change “New ids begin with” under “Options”"],
+  [/remove the option --type for the id/, "leave the type of the id as it was"],
+  [/ with --type$/, " in the preview"],
   [/(?<=, or )pass (?=--type)/g, ""],
   [/\b(?:pass|specify the decimal separator with) (?=--)/g, "under “Options”, choose "],
   [/--type (.+?)=dmy or \1=mdy\b/g, "the type “dmy” or “mdy” for $1"],
   [
-    /--type (.+?)=(text|number|boolean|date|dmy|mdy|excel|unix(?:-[mun]s)?|json)\b/g,
+    /--type (.+?)=(text|number|double|long|decimal|objectId|boolean|date|dmy|mdy|excel|unix(?:-[mun]s)?|json)\b/g,
     "the type “$2” for $1",
   ],
   [/change the name with --rename/g, "give it a new field name"],
@@ -288,14 +325,17 @@ const FIELDS_OF_FLAGS: readonly (readonly [RegExp, string])[] = [
   [/--by-time/g, "“Points share ids”"],
   [/--unescape/g, "“Escapes for spreadsheets: Remove”"],
   [/--no-unescape/g, "“Keep”"],
+  [/--no-quotes/g, "“Quotes: Are ordinary characters”"],
+  [/--quotes/g, "“Quotes: Enclose fields”"],
   [/--trim/g, "“Trim whitespace”"],
   [/--null TEXT/g, "“Text for missing values”"],
   [/; unpack it: .*$/, "; unpack it"],
+  [/:\n\s*/g, ": "],
   [/\n\s*/g, "; "],
 ];
 
 /** An argument of a flag that the message has quoted for a shell. */
-const QUOTED_ARGUMENT = /(?<=--type |--rename |' or )'((?:'\\''|[^'])+)'/g;
+const QUOTED_ARGUMENT = /(?<=--type |--rename |--name |' or )'((?:'\\''|[^'])+)'/g;
 
 export function inWordsOfForm(message: string): string {
   const unquoted = message.replaceAll(QUOTED_ARGUMENT, (_, word: string) =>

@@ -1,6 +1,11 @@
 import { isKvsError } from "@kvs/env";
 import { formatSize } from "@kvs/env/internal";
-import { type ExistingPolicy, TakenId } from "@kvs/transfer/internal";
+import {
+  type ExistingPolicy,
+  RowsInTheWay,
+  TakenId,
+  TransferFailure,
+} from "@kvs/transfer/internal";
 import { type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "../../api/api-error.ts";
@@ -102,19 +107,25 @@ function FileForm(
     collection: file.name.replace(/(?<=.)\.[^.]*$/, "").replaceAll("$", ""),
   }));
   const [wishes, setWishes] = useState<Wishes>({});
-  const [onExisting, setOnExisting] = useState<ExistingPolicy>("same");
-  const [idPrefix, setIdPrefix] = useState(file.name);
-  const [matchesByTime, setMatchesByTime] = useState(false);
+  const [ids, setIds] = useState<IdChoices>({
+    onExisting: "same",
+    idPrefix: file.name,
+    allowsCopy: false,
+    matchesByTime: false,
+  });
   const { state, start, stop } = useImport(props.onRunning);
-  const preview = useLoad((_api, signal) => previewFile(file, wishes, signal), [wishes]);
-  // The fields of the preview must stay while what is typed into them is being tried.
-  const shown = useRef<Preview | undefined>(undefined);
-  shown.current = preview.value ?? shown.current;
   const into = {
     database: props.database ?? typed.database.trim(),
     collection: props.collection ?? typed.collection.trim(),
   };
-  const plan = { file, into, wishes, onExisting, idPrefix, matchesByTime };
+  const plan = { file, into, wishes, ...ids };
+  const preview = useLoad(
+    (api, signal) => previewFile(api, plan, signal),
+    [wishes, into.database, into.collection, ids],
+  );
+  // The fields of the preview must stay while what is typed into them is being tried.
+  const shown = useRef<Preview | undefined>(undefined);
+  shown.current = preview.value ?? shown.current;
   return (
     <>
       <fieldset class="stack" disabled={state?.phase === "running"}>
@@ -130,24 +141,7 @@ function FileForm(
           onWishes={setWishes}
           isNeeded={(preview.error ?? state?.error) !== undefined}
         >
-          <SelectField
-            label="If an _id is taken"
-            options={POLICIES}
-            value={onExisting}
-            onValue={setOnExisting}
-          />
-          <TextField
-            label="New ids begin with"
-            hint="For records without an _id."
-            value={idPrefix}
-            onValue={setIdPrefix}
-          />
-          <CheckField
-            label="Points share ids"
-            hint="in a time series, the same id with a different time is a new point"
-            value={matchesByTime}
-            onValue={setMatchesByTime}
-          />
+          <IdOptions ids={ids} onIds={setIds} />
         </ReadingOptions>
       </fieldset>
       <Controls
@@ -157,6 +151,39 @@ function FileForm(
         onStop={stop}
       />
       {state && <Outcome state={state} />}
+    </>
+  );
+}
+
+type IdChoices = Omit<ImportPlan, "file" | "into" | "wishes">;
+
+function IdOptions({ ids, onIds }: { ids: IdChoices; onIds: (ids: IdChoices) => void }): VNode {
+  return (
+    <>
+      <SelectField
+        label="If an _id is taken"
+        options={POLICIES}
+        value={ids.onExisting}
+        onValue={(onExisting) => onIds({ ...ids, onExisting })}
+      />
+      <TextField
+        label="New ids begin with"
+        hint="For records without an _id."
+        value={ids.idPrefix}
+        onValue={(idPrefix) => onIds({ ...ids, idPrefix })}
+      />
+      <CheckField
+        label="Allow a copy"
+        hint="of a file that was imported under another name"
+        value={ids.allowsCopy}
+        onValue={(allowsCopy) => onIds({ ...ids, allowsCopy })}
+      />
+      <CheckField
+        label="Points share ids"
+        hint="in a time series, the same id with a different time is a new point"
+        value={ids.matchesByTime}
+        onValue={(matchesByTime) => onIds({ ...ids, matchesByTime })}
+      />
     </>
   );
 }
@@ -233,6 +260,15 @@ function useImport(onRunning: (isRunning: boolean) => void) {
 function Failure({ error }: { error: unknown }): VNode | null {
   if (error === undefined) return null;
   if (isKvsError(error)) return <ErrorNotice error={error.cause ?? error} />;
+  if (error instanceof RowsInTheWay) {
+    return (
+      <Notice kind="danger">
+        {error.message}. To replace the earlier import, delete the documents that match{" "}
+        <code>{error.filter}</code>, and import the file again. To add the records as new documents,
+        change “New ids begin with” under “Options”.
+      </Notice>
+    );
+  }
   const others =
     error instanceof TakenId && error.isMade
       ? ", or change “New ids begin with” if these are different records"
@@ -262,6 +298,10 @@ function Outcome({ state }: { state: ImportState }): VNode {
       <Failure error={error} />
       {phase === "running" ? (
         <p class="muted">{summary} so far</p>
+      ) : phase === "failed" &&
+        error instanceof TransferFailure &&
+        Object.values(tally).every((count) => count === 0) ? (
+        <p class="muted">Nothing was imported.</p>
       ) : (
         <Notice kind={phase === "done" && tally.bad === 0 ? "success" : "warning"}>
           Imported {summary}.{" "}

@@ -6,9 +6,9 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec/internal";
-import { type ColumnType, type SourceFormat } from "@kvs/transfer";
+import { type Column, type ColumnType, type SourceFormat } from "@kvs/transfer";
 import { type ComponentChildren, type VNode } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { CheckField, SelectField, TextField } from "../../ui/field.tsx";
 import { formatCount } from "../../ui/format.ts";
 import { Table } from "../../ui/table.tsx";
@@ -21,6 +21,9 @@ const MESSAGES_SHOWN = 100;
 const TYPES: readonly { value: ColumnType; title: string }[] = [
   { value: "text", title: "text" },
   { value: "number", title: "number" },
+  { value: "double", title: "double" },
+  { value: "long", title: "long" },
+  { value: "decimal", title: "decimal (exact)" },
   { value: "boolean", title: "boolean" },
   { value: "date", title: "date (2026-01-31)" },
   { value: "dmy", title: "dmy (31/01/2026)" },
@@ -30,6 +33,7 @@ const TYPES: readonly { value: ColumnType; title: string }[] = [
   { value: "unix-ms", title: "unix-ms" },
   { value: "unix-us", title: "unix-us" },
   { value: "unix-ns", title: "unix-ns" },
+  { value: "objectId", title: "objectId" },
   { value: "json", title: "json (an array)" },
 ];
 const AUTOMATIC = { value: "", title: "Automatic" } as const;
@@ -37,6 +41,8 @@ const ENCODINGS =
   "utf-8 utf-16le utf-16be windows-1252 windows-1250 windows-1251 macintosh shift_jis gbk big5 euc-kr".split(
     " ",
   );
+
+type Path = Column["path"];
 
 interface WishesProps {
   readonly wishes: Wishes;
@@ -48,11 +54,13 @@ export function ImportPreview({
   wishes,
   onWishes,
 }: WishesProps & { readonly preview: Preview }): VNode {
-  const { columns, documents, problems, hints, recordCount, isWhole } = preview;
+  const { columns, documents, recordCount, isWhole } = preview;
   const { types = new Map<string, ColumnType>(), renames = new Map<string, string>() } = wishes;
   const names = columns?.map(({ name }) => name) ?? namesIn(documents, renames);
   const typeOf = (name: string): ColumnType | "" =>
     types.get(name) ?? columns?.find((each) => each.name === name)?.type ?? "";
+  const pathOf = (name: string): Path =>
+    columns?.find((each) => each.name === name)?.path ?? [renames.get(name) ?? name];
   const typeField = (name: string): VNode => (
     <SelectField
       isLabelHidden
@@ -60,7 +68,6 @@ export function ImportPreview({
       options={
         columns ? TYPES : [{ value: "" as const, title: "as in the file" }, ...TYPES.slice(1)]
       }
-      disabled={(renames.get(name) ?? name) === "_id"}
       value={typeOf(name)}
       onValue={(type) => onWishes({ ...wishes, types: changed(types, name, type || undefined) })}
     />
@@ -97,17 +104,29 @@ export function ImportPreview({
             {
               title: "First values",
               kind: "wide",
-              cell: (name) => (
-                <div class="examples">{examples(documents, renames.get(name) ?? name)}</div>
-              ),
+              cell: (name) => <div class="examples">{examples(documents, pathOf(name))}</div>,
             },
           ]}
         />
       </div>
+      <Findings preview={preview} />
+    </>
+  );
+}
+
+function Findings({ preview }: { readonly preview: Preview }): VNode {
+  const { problems, differences, hints } = preview;
+  return (
+    <>
       <Messages
         title="Records that cannot be read"
         messages={problems.slice(0, 5)}
         count={problems.length}
+      />
+      <Messages
+        title="Differences from the collection"
+        messages={differences}
+        count={differences.length}
       />
       <Messages title="Hints" messages={hints} count={hints.length} />
     </>
@@ -127,9 +146,9 @@ function namesIn(
   ];
 }
 
-function examples(documents: readonly AnyDocument[], name: string): VNode[] {
+function examples(documents: readonly AnyDocument[], path: Path): VNode[] {
   return documents.flatMap((document, at) => {
-    const value = valueAt(document, name);
+    const value = valueAt(document, path);
     return value === undefined ? [] : <Value key={at} value={value} charactersMax={36} />;
   });
 }
@@ -145,16 +164,12 @@ function changed<T>(
   return copy;
 }
 
-/** A column of CSV with dots in its name is a nested field. */
-function valueAt(document: AnyDocument, name: string): DocumentValue | undefined {
-  const whole = memberOf(document, name);
-  if (whole !== undefined) return whole;
-  return name
-    .split(".")
-    .reduce<DocumentValue | undefined>(
-      (value, part) => (isDocument(value) ? memberOf(value, part) : undefined),
-      document,
-    );
+/** A column of CSV may be a nested field, or an element of a list. */
+function valueAt(document: AnyDocument, path: Path): DocumentValue | undefined {
+  return path.reduce<DocumentValue | undefined>((value, part) => {
+    if (Array.isArray(value)) return value[Number(part)] as DocumentValue | undefined;
+    return isDocument(value) ? memberOf(value, String(part)) : undefined;
+  }, document);
 }
 
 /** @param count Of all messages, of which these may be the first. */
@@ -217,12 +232,7 @@ export function ReadingOptions(
           value={wishes.decimal ?? ""}
           onValue={(decimal) => wish({ decimal: decimal || undefined })}
         />
-        <TextField
-          label="Text for missing values"
-          placeholder="such as N/A"
-          value={wishes.nullText ?? ""}
-          onValue={(text) => wish({ nullText: text || undefined })}
-        />
+        <ValueOptions wishes={wishes} wish={wish} />
         <TextField
           type="number"
           label="Header line"
@@ -245,6 +255,31 @@ export function ReadingOptions(
   );
 }
 
+function ValueOptions({ wishes, wish }: { wishes: Wishes; wish: (more: Wishes) => void }): VNode {
+  const [nullText, setNullText] = useState("");
+  return (
+    <>
+      <TextField
+        label="Text for missing values"
+        hint="Separate several with commas."
+        placeholder="such as N/A"
+        value={nullText}
+        onValue={(text) => {
+          setNullText(text);
+          wish({ nullText: text.split(",").flatMap((each) => each.trim() || []) });
+        }}
+      />
+      <TextField
+        label="Time zone"
+        hint="For times without one, such as Europe/Berlin."
+        placeholder="UTC"
+        value={wishes.timeZone ?? ""}
+        onValue={(text) => wish({ timeZone: text.trim() || undefined })}
+      />
+    </>
+  );
+}
+
 function TextOptions({
   wishes,
   wish,
@@ -257,6 +292,16 @@ function TextOptions({
         hint="around each field"
         value={wishes.trims ?? false}
         onValue={(trims) => wish({ trims })}
+      />
+      <SelectField
+        label="Quotes"
+        options={[
+          AUTOMATIC,
+          { value: "true", title: "Enclose fields" },
+          { value: "false", title: "Are ordinary characters" },
+        ]}
+        value={`${wishes.quotes ?? ""}`}
+        onValue={(choice) => reread({ quotes: choice === "" ? undefined : choice === "true" })}
       />
       <SelectField
         label="Escapes for spreadsheets"
