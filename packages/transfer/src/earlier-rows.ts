@@ -35,6 +35,8 @@ const NAMES_MAX = 16;
 /** What browsers and file managers add to the name of a second download, or of a copy. */
 const COPY_MARK = /^Copy of |(?: ?\(\d+\)| (?:- )?copy(?: \d+)?)(?=\.[^.]*$)/i;
 
+const NEW_IDS_ADVICE = "  give it an _id, or pass --name NAME for the ids of new records";
+
 type Target = Pick<SeriesTarget, "find">;
 
 /** The rows of an earlier import are in the way: they have to be deleted, or the file needs another name. */
@@ -126,7 +128,7 @@ export class EarlierRows {
       const { line, number } = this.#clash;
       throw new TransferFailure(
         `the record in line ${line} has no _id, and would get that of another document, ${makeId(name, number)}; nothing was stored\n` +
-          "  give it an _id, or pass --name NAME for the ids of new records",
+          NEW_IDS_ADVICE,
       );
     }
     if (this.#move !== undefined) throw new RowsInTheWay(this.#move, name);
@@ -136,6 +138,34 @@ export class EarlierRows {
     if (id === undefined) return;
     const message = `rows of the earlier import would be left over: no record of the file gets the id ${id}`;
     throw new RowsInTheWay(message, name);
+  }
+}
+
+/**
+ * Checks the third rule during an import into a collection without earlier rows. It keeps only the
+ * range of each kind of id, so its memory does not grow with the file.
+ */
+export class MixedRowIds {
+  readonly #name: string;
+  readonly #made = { first: Infinity, last: 0, line: 0 };
+  readonly #own = { first: Infinity, last: 0, line: 0 };
+
+  constructor(name: string) {
+    this.#name = name;
+  }
+
+  /** @throws {TransferFailure} if this record and an earlier one may have the same id. */
+  note({ line, number }: SourceRecord, id: DocumentValue, isMade: boolean): void {
+    const row = isMade ? number : rowNumberOf(id, this.#name);
+    if (row === undefined) return;
+    const [same, other] = isMade ? [this.#made, this.#own] : [this.#own, this.#made];
+    same.first = Math.min(same.first, row);
+    same.last = Math.max(same.last, row);
+    same.line = line;
+    if (row < other.first || row > other.last) return;
+    throw new TransferFailure(
+      `the record in line ${this.#made.line} has no _id, and the file has ids like the one that it would get\n${NEW_IDS_ADVICE}`,
+    );
   }
 }
 

@@ -12,7 +12,7 @@ import {
 } from "@kvs/codec/internal";
 import { ManyFields, isKvsError } from "@kvs/env/internal";
 import type { ColumnWishes } from "./csv-columns.ts";
-import { EarlierRows, hasRows, makeId, refuseCopy } from "./earlier-rows.ts";
+import { EarlierRows, MixedRowIds, hasRows, makeId, refuseCopy } from "./earlier-rows.ts";
 import { type CappedTarget, EvictedRecords } from "./evicted-records.ts";
 import { fieldOf } from "./field-values.ts";
 import { BATCH_CHARACTERS, hold, inBatches } from "./record-batches.ts";
@@ -159,6 +159,8 @@ export class Importer extends ManyFields {
   #isStopped = false;
   #looksLeft = LOOKS_MAX;
   #ids: IdPolicy;
+  /** Present if a record could replace or hide an earlier one of the same file, unnoticed by `#checkEarlierRows`. */
+  #mixedIds: MixedRowIds | undefined;
   /** Present once a record needs its id matched. It resolves to `undefined` if no id can be stored already. */
   #storedIds: Promise<StoredIds | undefined> | undefined;
 
@@ -246,7 +248,10 @@ export class Importer extends ManyFields {
     const { collection, name, onExisting, matchesByTime, reread } = this.#options;
     if (onExisting !== "replace" && onExisting !== "skip") return records;
     if (this.isIntoSeries && matchesByTime === true) return records;
-    if (!(await hasRows(collection, name))) return records;
+    if (!(await hasRows(collection, name))) {
+      this.#mixedIds = new MixedRowIds(name);
+      return records;
+    }
     const held = reread === undefined ? await hold(records) : undefined;
     await this.#compareRows(held ?? reread!());
     return held ?? records;
@@ -348,6 +353,7 @@ export class Importer extends ManyFields {
       return;
     }
     const candidate = this.#candidateOf(record, record.document);
+    this.#mixedIds?.note(record, candidate.id, candidate.isMade);
     if (this.#isEvicted(candidate, this.#evicted)) return;
     for (const text of record.losses ?? []) {
       this.#options.onLoss(`record ${record.number}, line ${record.line}: ${text}`);

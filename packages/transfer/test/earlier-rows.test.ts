@@ -118,3 +118,17 @@ test("another file with the same first row is no copy", async () => {
 
   expect(await collection.importFile("b.csv", fileOf("Ann Cy"))).toMatchObject({ inserted: 2 });
 });
+
+test.each(["replace", "skip"] as const)(
+  "%s loses no row that was added to an export, in an empty collection",
+  async (onExisting) => {
+    const [ann, bo, eve] = ["a.csv:000000001,Ann\n", "a.csv:000000002,Bo\n", ",Eve\n"];
+    const [inserted, appended] = [new MemoryCollection(), new MemoryCollection()];
+
+    const refused = inserted.importFile("a.csv", `_id,who\n${ann}${eve}${bo}`, { onExisting });
+    await expect(refused).rejects.toThrow("the record in line 3 has no _id");
+    await appended.importFile("a.csv", `_id,who\n${ann}${bo}${eve}`, { onExisting });
+
+    expect(appended.documents).toHaveLength(3);
+  },
+);

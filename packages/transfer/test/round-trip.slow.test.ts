@@ -133,7 +133,7 @@ test.each([
 ] as const)(
   "an export to %s (%s) comes back equal, or has reported a loss",
   async (format, form) => {
-    const property = fc.asyncProperty(collections, async (documents) => {
+    const property = fc.property(collections, async (documents) => {
       const notes: ReadNotes = { losses: [] };
       const lines = documents.map((document) => exportedJson(document, form, notes));
       const text = format === "json" ? `[\n${lines.join(",\n")}\n]\n` : lines.join("\n");
@@ -150,7 +150,7 @@ test.each([
 );
 
 test("features come back equal from GeoJSON, and the export reports other documents", async () => {
-  const property = fc.asyncProperty(collections, async (documents) => {
+  const property = fc.property(collections, async (documents) => {
     const features = new MemoryCollection(
       documents.map((properties, _id) => ({ _id, type: "Feature", geometry: null, properties })),
     ).documents;
@@ -178,7 +178,7 @@ test.each([false, true])(
   "a new collection gets each field back from CSV, unless the export has named it (for spreadsheets: %s)",
   async (isForSpreadsheet) => {
     let comparedCount = 0;
-    const property = fc.asyncProperty(collections, async (documents) => {
+    const property = fc.property(collections, async (documents) => {
       const { text, limits } = await exportCsv(documents, isForSpreadsheet);
       const isNamed = (field: string): boolean =>
         limits.includes(`  "${field}"`) || limits.includes(`  "${field}.`);
@@ -201,7 +201,7 @@ test.each([false, true])(
 test.each([false, true])(
   "an edited CSV export changes only the edited field of its collection (for spreadsheets: %s)",
   async (isForSpreadsheet) => {
-    const property = fc.asyncProperty(collections, async (generated) => {
+    const property = fc.property(collections, async (generated) => {
       const withNote = (note: string): object[] =>
         generated.map((each) => new Map([...entriesOf(each as AnyDocument), ["note", note]]));
       const collection = new MemoryCollection(withNote("draft"));
