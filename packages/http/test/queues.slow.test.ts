@@ -115,3 +115,30 @@ test("an account that may only add jobs and list queues sees no job, and changes
   ])
     expect(outcomeOf(await world.ask(line, undefined, adder))).toBe("403 FORBIDDEN");
 });
+
+test.each(["none", "keys"] as const)(
+  "the default audit rules record changes of jobs, with the data %s",
+  async (data) => {
+    await using world = await startWorld({ audit: { directory: "audit", data } });
+    const read = reader(world);
+    for (const key of ["a", "b", "c"])
+      await read(`POST ${MAIL}/jobs`, { key, delayMs: 86_400_000, data: 1 });
+
+    await read(`POST ${MAIL}/retry`, { key: "a" });
+    await read(`POST ${MAIL}/purge`, { key: "b" });
+    await read(`DELETE ${STORED}/documents/c`);
+    await read(`POST ${SHOP}/collections/other/deleteMany`, { filter: {} });
+
+    const { records } = await read("GET /audit?database=shop&category=admin");
+    const ifKeys = (keys: object): object | undefined => (data === "keys" ? keys : undefined);
+    expect(
+      records
+        .toReversed()
+        .map((each: Record<string, unknown>) => [each["collection"], each["jobs"], each["data"]]),
+    ).toEqual([
+      ["_kvs.queue.mail", "retry", ifKeys({ ids: ["a"] })],
+      ["_kvs.queue.mail", "purge", ifKeys({ ids: ["b"] })],
+      ["_kvs.queue.mail", undefined, ifKeys({ id: "c" })],
+    ]);
+  },
+);

@@ -129,6 +129,7 @@ export {
 } from "./requests/change-requests.ts";
 export { type ConditionalOperation, integerIn } from "./requests/key-requests.ts";
 export { takeFullBackup } from "./requests/cluster-requests.ts";
+export { changesJobs } from "./requests/job-changes.ts";
 export { INDEX_SYNTAX, vectorPartNames } from "./requests/index-options.ts";
 export {
   LIVE_WAIT_MS,

@@ -541,3 +541,28 @@ test("a record names the subject of db.as, also within its transaction, and no o
     expect(records.map((each) => each["as"])).toEqual([undefined, "ada", undefined, "ada"]);
     expect(JSON.stringify(records)).not.toContain("private");
   }));
+
+test("a purge from a client names its job, and bytes that are no query or update name nothing", async () => {
+  const broken = new Uint8Array([0xc1]);
+  const modify = { type: "modify", collection: "_kvs.queue.mail", onError: "undo" } as const;
+
+  const records = await recordsFor({ data: "keys" }, [
+    [
+      {
+        ...modify,
+        operations: [
+          { type: "delete", query: encoded({ filter: { $and: [{ _id: { $in: ["a"] } }] } }) },
+        ],
+      },
+      {},
+    ],
+    [{ ...modify, operations: [{ type: "delete", query: new Encoded(broken) }] }, {}],
+    [{ ...modify, operations: [{ type: "update", query: encoded(null), content: broken }] }, {}],
+  ]);
+
+  expect(records.map(({ category, jobs, data }) => [category, jobs, data])).toEqual([
+    ["admin", "purge", { ids: ["a"] }],
+    ["admin", "purge", undefined],
+    ["admin", undefined, undefined],
+  ]);
+});

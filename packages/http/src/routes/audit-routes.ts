@@ -15,6 +15,10 @@ export const AUDIT_ROUTES: readonly Route[] = [
       category: choice("login", "admin", "write", "read", "server"),
       action: TEXT,
       failed: described(FLAG, "Returns only failed and denied requests."),
+      skipViews: described(
+        FLAG,
+        "Leaves out successful requests that only list accounts, tenants, operations or audit records, and uses of login tokens.",
+      ),
     },
     answers: {
       200: output(
@@ -35,7 +39,11 @@ export const AUDIT_ROUTES: readonly Route[] = [
         string | undefined
       >;
       const filter = { before, user, database, category, action, failed: query["failed"] === true };
-      const { lines, ...page } = await call.execute({ type: "auditRecords", ...filter }, {});
+      const skipsViews = query["skipViews"] === true;
+      const { lines, ...page } = await call.execute(
+        { type: "auditRecords", ...filter, skipsViews },
+        {},
+      );
       return json({ ...page, records: lines.map((line): unknown => JSON.parse(line)) });
     },
   },

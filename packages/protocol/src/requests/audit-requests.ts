@@ -14,6 +14,8 @@ export interface AuditRequest {
   readonly action: string | undefined;
   /** Whether only failures and refusals match. */
   readonly failed: boolean;
+  /** Whether to leave out what only looks at the server, such as lists of accounts. The wire lacks it. */
+  readonly skipsViews?: boolean | undefined;
 }
 
 export interface AuditAnswers {

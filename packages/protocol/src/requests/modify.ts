@@ -14,6 +14,7 @@ import { Encoded } from "../data/encoded.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
 import { QUERY_DEPTH_MAX } from "../base/limits.ts";
+import { jobActionOf, jobKeysOf } from "./job-changes.ts";
 import { QUERY_LIMITS, queryDocument } from "./query-document.ts";
 import { type ReadSteps, inSteps, readList } from "./request-fields.ts";
 import { type RequestRows, lazily, unlessAllDelete } from "./request-row.ts";
@@ -157,10 +158,15 @@ export const MODIFY_ROWS: RequestRows<{ modify: 60 }> = {
       },
     ],
     audit: {
-      facts: ({ operations, bypassValidation }) => ({
-        items: operations.length,
-        bypassValidation: bypassValidation || undefined,
+      facts: (request) => ({
+        jobs: jobActionOf(request),
+        items: request.operations.length,
+        bypassValidation: request.bypassValidation || undefined,
       }),
+      keys(request) {
+        const ids = jobKeysOf(request);
+        return ids && { ids };
+      },
       values: ({ operations }) => ({ operations: lazily(operations, auditedModification) }),
       result: ({ matched, modified, deleted, inserted, upserted, errors }) => ({
         matched,

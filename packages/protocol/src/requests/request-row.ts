@@ -127,9 +127,9 @@ export interface AuditRow<R, A> {
   /** Facts of the answer that are no data of users. */
   result?(this: void, answer: A): AuditMembers;
   /** The keys and ids of the request, for the audit data `keys`. */
-  keys?(this: void, request: R): object;
+  keys?(this: void, request: R): object | undefined;
   /** Its keys, values, documents and queries, for the audit data `values`. Default: `keys`. */
-  values?(this: void, request: R): object;
+  values?(this: void, request: R): object | undefined;
   /** The ids of new documents, which only the answer knows. Both `keys` and `values` record them. */
   newIds?(this: void, answer: A): Iterable<unknown> | undefined;
 }

@@ -25,6 +25,7 @@ import {
   type RequestType,
   type Target,
   type TransactionExecutor,
+  changesJobs,
   toKvsError,
 } from "@kvs/protocol/internal";
 import { type Caller, type Guard } from "../base/guard.ts";
@@ -318,18 +319,22 @@ class AuditedConnection implements DatabaseExecutor {
   #newSubject(request: DataRequest, collection: string | undefined): Subject {
     const format = REQUEST_FORMATS[request.type] as unknown as RequestFormat;
     const targets = format.targets.filter(({ checkedBy }) => checkedBy.includes("audit"));
-    const unaudited: Subject = {
+    // A change of jobs is a write, but it is also the act of an administrator.
+    const isOfJobs = changesJobs(request.type, collection);
+    const { principal, database } = this.#caller;
+    const own = { user: principal.name, database, collection };
+    const base: Subject = {
       type: request.type,
       format,
       varying: targets.filter(({ isFixed }) => !isFixed),
-      isAudited: false,
+      isAudited: isOfJobs && isAskedFor(this.#log.rules, "admin", own),
       isAuditedIfDenied: false,
-      category: format.access,
+      category: isOfJobs ? "admin" : format.access,
       place: this.#who + member("collection", collection),
       plain: undefined,
     };
     const fixed = targets.filter(({ isFixed }) => isFixed);
-    return this.#withTargets(unaudited, fixed, request);
+    return this.#withTargets(base, fixed, request);
   }
 
   /** The subject, recorded also where a rule asks for one of these targets. */

@@ -3,7 +3,12 @@
  * belongs to the window in which it begins. Hashes are not checked, and lines that are no records are left out.
  */
 import { type Disk, isKvsError } from "@kvs/env";
-import { type AuditPage, type RequestOf, badArgument } from "@kvs/protocol/internal";
+import {
+  type AuditPage,
+  type RequestOf,
+  type RequestType,
+  badArgument,
+} from "@kvs/protocol/internal";
 import { type AuditRecord, auditFilesIn } from "./audit-format.ts";
 import { type AuditLine, readLines } from "./audit-lines.ts";
 
@@ -14,7 +19,6 @@ const WINDOWS_MAX = 64;
 const LINES_MAX = 100;
 const EXACT = [
   "user",
-  "database",
   "collection",
   "category",
   "action",
@@ -23,15 +27,41 @@ const EXACT = [
   "outcome",
 ] as const;
 
+/** The administrative requests that change nothing and copy no data. The console repeats them for each page. */
+const VIEWS: ReadonlySet<unknown> = new Set<RequestType>([
+  "accounts",
+  "auditRecords",
+  "connections",
+  "operations",
+  "slowQueries",
+  "tenants",
+  "top",
+]);
+
 /** Texts that a record must have, and whether it must be of a failure. */
 export type AuditFilter = { readonly [Name in (typeof EXACT)[number]]?: string | undefined } & {
+  readonly database?: string | undefined;
   readonly failed?: boolean | undefined;
+  readonly skipsViews?: boolean | undefined;
 };
 
 export function matchesAuditFilter(record: AuditRecord, filter: AuditFilter): boolean {
   if (EXACT.some((name) => filter[name] !== undefined && filter[name] !== record[name]))
     return false;
-  return filter.failed !== true || (record["outcome"] ?? "ok") !== "ok";
+  if (filter.database !== undefined && filter.database !== databaseOf(record)) return false;
+  if ((record["outcome"] ?? "ok") !== "ok") return true;
+  return filter.failed !== true && !(filter.skipsViews === true && isView(record));
+}
+
+/** A token is admitted anew after each pause of its caller. The login that issued it has its own record. */
+function isView(record: AuditRecord): boolean {
+  return VIEWS.has(record.action) || (record.action === "http" && record["method"] === "token");
+}
+
+/** A request about a tenant concerns the tenant's database, whichever database its connection uses. */
+function databaseOf(record: AuditRecord): unknown {
+  const change = record["change"] as { readonly tenant?: unknown } | null | undefined;
+  return record["tenant"] ?? change?.tenant ?? record["database"];
 }
 
 /** @throws {KvsError} `BAD_OPTION`, `AUDIT_UNREADABLE`, `DISK_…`. */

@@ -6,6 +6,7 @@ import { KnownOptions } from "../../base/known-options.ts";
 import { checkCollectionName } from "../../base/names.ts";
 import { Encoded } from "../../data/encoded.ts";
 import { type Executor, PLAIN } from "../../executors/executor.ts";
+import { RETRY_UPDATE } from "../../requests/job-changes.ts";
 import {
   type AddedJob,
   JOBS_MAX,
@@ -422,8 +423,7 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
 
   async retry(selection?: JobSelection<string>): Promise<number> {
     const filter = await this.#select("retry", selection, ["failed", "delayed"]);
-    const again = [{ $set: { runAt: "$$NOW", attempt: 0 } }, { $unset: "failedAt" }];
-    return (await this.#jobs.updateMany(filter, again, IN_PARTS)).matchedCount;
+    return (await this.#jobs.updateMany(filter, RETRY_UPDATE, IN_PARTS)).matchedCount;
   }
 
   async purge(selection?: JobSelection<string>): Promise<number> {
