@@ -16,7 +16,7 @@ import {
 } from "@kvs/txn/internal";
 import { archiveError } from "./archive-error.ts";
 import { isContinuedAt } from "./deletions.ts";
-import { type Deletion, timelineOf } from "./layout.ts";
+import { type Deletion, numberOf, timelineOf } from "./layout.ts";
 import { type ObjectStore } from "./object-store.ts";
 import {
   Replay,
@@ -132,6 +132,17 @@ export async function readRestoreWindow(
   options: ReadOptions,
 ): Promise<RestoreWindow> {
   return (await surveyOf(new TargetClient(environment, options))).window();
+}
+
+/** Returns `lastProofMs` of the restore window, without a listing of the whole target. */
+export async function readLastProofMs(
+  environment: Environment,
+  options: ReadOptions,
+): Promise<number | undefined> {
+  let lastMs: number | undefined;
+  for await (const name of new TargetClient(environment, options).list("proofs/"))
+    lastMs = Math.max(lastMs ?? 0, numberOf(name));
+  return lastMs;
 }
 
 /** An entry of `listDeletions`. */

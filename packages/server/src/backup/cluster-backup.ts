@@ -126,9 +126,13 @@ class ClusterBackup implements NodeBackup {
     const status = this.#leading?.writer.status();
     if (status === undefined || status.state === "stopped")
       return { state: "following", heldBytes };
+    const proofsMs = [status.lastProofMs, this.#window.lastProofMs].filter(
+      (ms) => ms !== undefined,
+    );
     return {
       ...status,
       state: status.state,
+      lastProofMs: proofsMs.length === 0 ? undefined : Math.max(...proofsMs),
       heldBytes,
       uploadIntervalMs: this.#options.uploadIntervalMs,
     };

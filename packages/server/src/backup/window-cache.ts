@@ -3,8 +3,14 @@
  *
  * Reading it lists every object of the target, which for a week of log takes hundreds of requests. So a listing serves
  * for minutes, unless the writer has changed what it would show. The newest range ends where the writer says that it does.
+ * Other programs verify the target too, so the short list of proofs is read more often.
  */
-import { type BackupStatus, type ReadOptions, readRestoreWindow } from "@kvs/archive/core";
+import {
+  type BackupStatus,
+  type ReadOptions,
+  readLastProofMs,
+  readRestoreWindow,
+} from "@kvs/archive/core/internal";
 import {
   CancelSource,
   type Environment,
@@ -16,6 +22,7 @@ import { type BackupOverview } from "@kvs/protocol";
 import { timestampToMs } from "@kvs/txn/internal";
 
 const FRESH_MS = 300_000;
+const PROOFS_FRESH_MS = 15_000;
 const RETRY_MS = 10_000;
 /** A caller waits this long for a listing. A later call gets the result. */
 const WAIT_MS = 2000;
@@ -23,12 +30,15 @@ const WAIT_MS = 2000;
 type Listed = Pick<BackupOverview, "window" | "windowError">;
 
 export class WindowCache {
+  /** When the target was last verified, by whichever program. */
+  lastProofMs: number | undefined;
   readonly #environment: Environment;
   readonly #source: ReadOptions;
   readonly #closing = new CancelSource();
   #listed: Listed = {};
   #listing: Promise<void> | undefined;
   #staleAtMs = -Infinity;
+  #proofsStaleAtMs = Infinity;
   /** The writer's timeline and newest full backup when the last listing began. */
   #listedFor = "";
 
@@ -42,9 +52,12 @@ export class WindowCache {
     const { timeline, lastFullBackupMs } = status();
     const wanted = `${timeline} ${lastFullBackupMs}`;
     const isStale = wanted !== this.#listedFor || clock.monotonicMs() >= this.#staleAtMs;
-    if (isStale && this.#listing === undefined) {
+    const areProofsStale = clock.monotonicMs() >= this.#proofsStaleAtMs;
+    if ((isStale || areProofsStale) && this.#listing === undefined) {
       this.#listedFor = wanted;
-      const listing = this.#list().finally(() => (this.#listing = undefined));
+      const listing = (isStale ? this.#list() : this.#listProofs()).finally(
+        () => (this.#listing = undefined),
+      );
       this.#listing = listing;
       let timer: Timer | undefined;
       const waited = new Promise<void>((resolve) => (timer = clock.schedule(WAIT_MS, resolve)));
@@ -58,10 +71,20 @@ export class WindowCache {
     await this.#listing;
   }
 
+  async #listProofs(): Promise<void> {
+    try {
+      this.lastProofMs = await readLastProofMs(this.#environment, this.#source);
+    } catch (error) {
+      // The writer and the next full listing report a target that fails.
+      if (!isKvsError(error)) throw error;
+    }
+    this.#proofsStaleAtMs = this.#environment.clock.monotonicMs() + PROOFS_FRESH_MS;
+  }
+
   async #list(): Promise<void> {
     const { clock } = this.#environment;
     try {
-      const { ranges, fullBackups, problems } = await readRestoreWindow(
+      const { ranges, fullBackups, problems, lastProofMs } = await readRestoreWindow(
         this.#environment,
         this.#source,
       );
@@ -75,6 +98,8 @@ export class WindowCache {
       }));
       this.#listed = { window: { listedMs, ranges: spans, fullBackups, problems } };
       this.#staleAtMs = clock.monotonicMs() + FRESH_MS;
+      this.lastProofMs = lastProofMs;
+      this.#proofsStaleAtMs = clock.monotonicMs() + PROOFS_FRESH_MS;
     } catch (error) {
       if (!isKvsError(error)) throw error;
       const windowError = { code: error.code, message: withoutCode(error) };

@@ -105,3 +105,19 @@ test("the overview has the target, the lag and the failure, and extends no range
     expect(window!.ranges[0]!.toMs).toBeLessThan(window!.listedMs - 2000);
   });
 });
+
+test("a verification by another program is in the overview and the status before the next full listing", () => {
+  const objects = new Map<string, Uint8Array>();
+  return withBackups({ seed: 1, names: ["n1"], objects }, async (backups, { node, sleep }) => {
+    await backups.untilArchived();
+    const before = (await node("n1").backupOverview())!;
+
+    objects.set("proofs/000001/0000000000001234", new Uint8Array(1));
+    await sleep(16_000);
+    const after = (await node("n1").backupOverview())!;
+
+    expect([before.lastProofMs, after.lastProofMs]).toEqual([undefined, 1234]);
+    expect((await backups.status()).lastProofMs).toBe(1234);
+    expect(after.window!.listedMs).toBe(before.window!.listedMs);
+  });
+});
