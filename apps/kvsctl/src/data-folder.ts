@@ -153,11 +153,17 @@ async function openHere(
     checkDatabaseName(name);
     return Promise.resolve(engine.database(name));
   };
-  const databases = { open, lockWaits: () => engine.lockWaits(), replica: engine.replica };
+  const openGuarded = async (name: string): Promise<HostedDatabase> =>
+    guardedDatabase(environment, await open(name), hideOwn);
+  const databases = {
+    open: openGuarded,
+    lockWaits: () => engine.lockWaits(),
+    replica: engine.replica,
+  };
   return {
     isShared: false,
     store: opened.store,
-    open: async (name) => guardedDatabase(environment, await open(name), hideOwn),
+    open: openGuarded,
     close: () => opened.close(),
     served: { databases },
   };

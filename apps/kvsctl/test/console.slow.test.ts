@@ -138,3 +138,15 @@ test("the console and other commands read and write a folder that an application
   expect(await db.collection("people").count()).toBe(3);
   expect(await running.stop("SIGINT")).toMatchObject({ exitCode: 0, stderr: "" });
 });
+
+test("the console does not list the cluster's own database, which a restored folder has", async () => {
+  for (const database of ["_cluster", "shop"]) {
+    await using db = await open(join(folder, "restored"), { database });
+    await db.kv.put("a", 1);
+  }
+  const running = await startConsole("restored");
+
+  const answer = await running.ask("GET /databases", await running.logIn());
+
+  expect(await answer.json()).toEqual(["shop"]);
+});
