@@ -58,6 +58,8 @@ export class Call implements DatabaseExecutor {
   readonly asked: Asked;
   readonly isInTransaction: boolean;
   readonly consistency: ReadOptions | undefined;
+  /** Passed with each later request. */
+  checkDefinition: RequestContext["checkDefinition"];
   readonly #database: DatabaseExecutor;
   readonly #executor: Executor;
   readonly #at: number | undefined;
@@ -91,6 +93,7 @@ export class Call implements DatabaseExecutor {
       consistency: this.consistency,
       at: this.#at,
       witness: this.#witness,
+      checkDefinition: this.checkDefinition,
       deadlineMs: answer.type === "batches" ? undefined : exchange.deadlineMs,
       signal: isLong === true && answer.type !== "batches" ? exchange.signal : undefined,
       ...traceOf(exchange),

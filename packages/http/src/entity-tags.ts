@@ -3,6 +3,7 @@
  *
  *   tag of a key        "VERSION"
  *   tag of a document   "VERSION-COMMIT-PLACE"
+ *   tag of a definition "CHECKSUM"                 of a user, a role, an API key, a tenant, a schema or rules
  *
  * 1. The version of a key is that of its commit, so it never comes again. The `_version` of a document can come again
  *    after a restore, a forced promotion or a rolled-back transaction. So its tag also has the commit that wrote it, and a
@@ -34,6 +35,11 @@ export function tagOf({ version = 0, stamp }: Tagged): string | undefined {
   if (version === 0) return undefined;
   if (stamp === undefined) return `${version}`;
   return `${version}-${stamp.commit.toString(36)}-${stamp.place.toString(36)}`;
+}
+
+/** A definition has no version, so a checksum of its JSON takes that place. 0 would mean "no tag". */
+export function definitionTag(json: string): Tagged {
+  return { version: crc32(encodeUtf8(json)) + 1 };
 }
 
 /** The tags of a header, without their quotes. */

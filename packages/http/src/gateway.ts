@@ -6,6 +6,7 @@
  * A caller without a login learns nothing, not even whether a route exists, beyond what the OpenAPI document says.
  */
 import {
+  AssertionFailure,
   type Environment,
   type HttpRequest,
   type HttpResponse,
@@ -60,6 +61,12 @@ const PREFLIGHT: Reply = {
     "access-control-max-age": "600",
   },
 };
+
+const NO_DATABASE: DatabaseExecutor = { execute: failWithoutDatabase, begin: failWithoutDatabase };
+
+function failWithoutDatabase(): never {
+  throw new AssertionFailure("a route that opens no database makes no request");
+}
 
 /** A request whose route is known. */
 interface Routed {
@@ -194,6 +201,7 @@ class Gateway implements HttpGateway {
   }
 
   async #run(route: CompleteRoute, asked: Asked, isKeyed: boolean): Promise<Reply> {
+    if (route.opensNoDatabase === true) return route.run(new Call(asked, NO_DATABASE));
     const opening = asked.caller.open(asked.parameters.get("database") ?? DEFAULT_DATABASE);
     const use = opening instanceof Promise ? await opening : opening;
     const { transactions } = this.#services;

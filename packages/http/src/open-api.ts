@@ -59,7 +59,7 @@ function operationOf(route: CompleteRoute, components: Components): object {
       ...(route.hasVersion && {
         headers: {
           ETag: {
-            description: "Identifies the current state of the key or document, if known.",
+            description: "Identifies the current state of what is read or written, if known.",
             schema: TEXT,
           },
         },
@@ -104,7 +104,7 @@ function parametersOf(route: CompleteRoute, components: Components): object[] {
     ...(route.hasVersion && {
       "If-Match": "Fails with 412 unless the current ETag or version is in this list.",
       "If-None-Match": route.isWrite
-        ? "With *, writes only if the key or document does not exist. With a list, only if the current ETag is not in it."
+        ? "With *, writes only if nothing is stored yet. With a list, only if the current ETag is not in it."
         : "Returns 304 if the current ETag is in this list.",
     }),
     ...(route.takesIdempotencyKey && {

@@ -30,6 +30,8 @@ export interface Route {
   readonly isOfLeader?: true;
   /** Whether it is about one node, which the parameter `node` may name. */
   readonly takesNode?: true;
+  /** Whether it makes no request, and so also serves the accounts of a suspended or moved tenant. */
+  readonly opensNoDatabase?: true;
   /** Whether it answers with server-sent events. */
   readonly isStream?: true;
   /** As which kind of command it is limited. Default: `step` within a cursor or a transaction, and otherwise `work`. */

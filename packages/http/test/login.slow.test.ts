@@ -198,3 +198,49 @@ test("a token expires after eight hours", async () => {
   aheadMs += 3_660_000;
   expect(await me(token)).toBe("401 UNAUTHENTICATED");
 });
+
+test("%3A stands for a colon in a user's name, unless a user has that very name", async () => {
+  const nameOf = async (given: string): Promise<string> =>
+    (await world.ask("GET /me", undefined, basic(given))).body.name;
+  await addUser("a:b");
+  await addUser("c%253Ad");
+
+  expect([await nameOf("a%3Ab"), await nameOf("c%3Ad")]).toEqual(["a:b", "c%3Ad"]);
+});
+
+test("the token of a suspended tenant can be logged out", async () => {
+  await world.ask("PUT /tenants/paused", { password: PASSWORD }, ROOT);
+  const token = await logIn("paused");
+  await world.ask("PUT /tenants/paused/state", { state: "suspended" }, ROOT);
+  expect(await me(token)).toBe("403 TENANT_SUSPENDED");
+
+  const { status } = await world.ask("POST /logout", undefined, token);
+
+  await world.ask("PUT /tenants/paused/state", { state: "active" }, ROOT);
+  expect([status, await me(token)]).toEqual([204, "401 UNAUTHENTICATED"]);
+});
+
+test("the audit log is searched by a tenant's database, and without the views of lists", async () => {
+  const actionsOf = async (query: string): Promise<string[]> =>
+    (await world.ask(`GET /audit?category=admin&${query}`, undefined, ROOT)).body.records.map(
+      ({ action }: { action: string }) => action,
+    );
+  await world.ask("PUT /tenants/acme", {}, ROOT);
+  await world.ask("GET /tenants/acme", undefined, ROOT);
+  await world.ask("DELETE /tenants/acme", undefined, ROOT);
+
+  expect(await actionsOf("database=acme")).toEqual(["changeTenant", "tenants", "changeTenant"]);
+  expect(await actionsOf("database=acme&skipViews=true")).toEqual(["changeTenant", "changeTenant"]);
+});
+
+test("skipViews leaves out the uses of a token, and keeps the login with a password", async () => {
+  await addUser("viewer");
+  await me(await logIn("viewer"));
+  const methodsOf = async (query: string): Promise<string[]> =>
+    (await world.ask(`GET /audit?user=viewer&${query}`, undefined, ROOT)).body.records.map(
+      ({ method }: { method: string }) => method,
+    );
+
+  await expect.poll(() => methodsOf("category=login")).toEqual(["token", "password"]);
+  expect(await methodsOf("skipViews=true")).toEqual(["password"]);
+});

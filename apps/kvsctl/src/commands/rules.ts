@@ -82,7 +82,9 @@ export async function explainRules(
       ? (["insert", "update", "delete"] as const)
       : ["write" as const];
     for (const use of ["read", ...writes] as const) {
-      const { isAllowed, reason } = explanation[use]!;
+      const verdict = explanation[use];
+      if (verdict === undefined) continue;
+      const { isAllowed, reason } = verdict;
       await output.line(`${use}: ${isAllowed ? "allowed" : `refused, because ${reason}`}`);
     }
     for (const { name, value } of explanation.variables)

@@ -1,5 +1,6 @@
 import { ExecutorUsers, type Grant, type Users } from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
+import { ETAG, applyCondition, withEtag } from "../definitions.ts";
 import { NO_CONTENT, type Reply, json } from "../reply.ts";
 import { type Route } from "../route.ts";
 import {
@@ -54,7 +55,7 @@ const GRANTS = listOf({
   ),
 });
 const TENANT = described(TEXT, "The tenant that the account belongs to.");
-const ACCOUNT: Fields = { name: TEXT, roles: ROLES, limits: LIMITS, createdAtMs: NUMBER };
+const ACCOUNT: Fields = { name: TEXT, roles: ROLES, limits: LIMITS, createdAtMs: NUMBER, ...ETAG };
 const CHANGE: Fields = { grant: ROLES, revoke: ROLES, limits: LIMIT_CHANGES };
 
 export const ACCOUNT_ROUTES: readonly Route[] = [
@@ -63,18 +64,23 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
     at: "GET /me",
     summary: "Returns the caller's identity.",
     requests: [],
-    answers: {
-      200: output({
-        type: choice("anonymous", "user", "key", "jwt", "node"),
-        name: TEXT,
-        roles: ROLES,
-      }),
+    query: {
+      database: described(TEXT, "Adds mayWrite for this database."),
+      collection: described(TEXT, "Narrows mayWrite to this collection."),
     },
-    async run({ asked: { caller } }) {
+    answers: {
+      200: output(
+        { type: choice("anonymous", "user", "key", "jwt", "node"), name: TEXT, roles: ROLES },
+        { mayWrite: described(FLAG, "Whether the caller's roles allow any change there.") },
+      ),
+    },
+    async run({ asked: { caller, query } }) {
+      const { database, collection } = query as Record<string, string | undefined>;
       return json({
         type: caller.principal.type,
         name: caller.principal.name,
         roles: caller.roles,
+        ...(database !== undefined && { mayWrite: caller.mayWrite(database, collection) }),
       });
     },
   },
@@ -109,23 +115,29 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
     (users, call) => users.create(call.parameter("user"), call.body<object>()),
   ),
   change(
-    { name: "changeUser", at: "PATCH /users/{user}", summary: "Changes a user." },
+    { name: "changeUser", hasVersion: true, at: "PATCH /users/{user}", summary: "Changes a user." },
     input({}, { ...CHANGE, password: TEXT, isDisabled: FLAG }),
     (users, call) => users.change(call.parameter("user"), call.body<object>()),
   ),
   change(
-    { name: "removeUser", at: "DELETE /users/{user}", summary: "Removes a user." },
+    {
+      name: "removeUser",
+      hasVersion: true,
+      at: "DELETE /users/{user}",
+      summary: "Removes a user.",
+    },
     undefined,
     (users, call) => users.remove(call.parameter("user")),
   ),
   list(
     { name: "listRoles", at: "GET /roles", summary: "Lists the roles." },
-    { title: "Role", ...output({ name: TEXT, grants: GRANTS, isBuiltIn: FLAG }) },
+    { title: "Role", ...output({ name: TEXT, grants: GRANTS, isBuiltIn: FLAG, ...ETAG }) },
     (users) => users.roles(),
   ),
   change(
     {
       name: "setRole",
+      hasVersion: true,
       at: "PUT /roles/{role}",
       summary: "Defines a role, or replaces its grants.",
     },
@@ -133,7 +145,12 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
     (users, call) => users.setRole(call.parameter("role"), call.body<{ grants: Grant[] }>().grants),
   ),
   change(
-    { name: "removeRole", at: "DELETE /roles/{role}", summary: "Removes a role." },
+    {
+      name: "removeRole",
+      hasVersion: true,
+      at: "DELETE /roles/{role}",
+      summary: "Removes a role.",
+    },
     undefined,
     (users, call) => users.removeRole(call.parameter("role")),
   ),
@@ -163,21 +180,32 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
       ),
   },
   change(
-    { name: "changeApiKey", at: "PATCH /apiKeys/{apiKey}", summary: "Changes an API key." },
+    {
+      name: "changeApiKey",
+      hasVersion: true,
+      at: "PATCH /apiKeys/{apiKey}",
+      summary: "Changes an API key.",
+    },
     input({}, CHANGE),
     (users, call) => users.changeApiKey(call.parameter("apiKey"), call.body<object>()),
   ),
   change(
-    { name: "revokeApiKey", at: "DELETE /apiKeys/{apiKey}", summary: "Revokes an API key." },
+    {
+      name: "revokeApiKey",
+      hasVersion: true,
+      at: "DELETE /apiKeys/{apiKey}",
+      summary: "Revokes an API key.",
+    },
     undefined,
     (users, call) => users.revokeApiKey(call.parameter("apiKey")),
   ),
 ];
 
-type Head = Pick<Route, "name" | "at" | "summary">;
+type Head = Pick<Route, "name" | "at" | "summary" | "hasVersion">;
 
-function list(head: Head, item: Schema, read: (users: Users) => Promise<unknown>): Route {
-  const run = async (call: Call): Promise<Reply> => json(await read(usersOf(call)));
+function list(head: Head, item: Schema, read: (users: Users) => Promise<object[]>): Route {
+  const run = async (call: Call): Promise<Reply> =>
+    json((await read(usersOf(call))).map((each) => withEtag(each)));
   return { ...head, requests: ["accounts"], answers: { 200: listOf(item) }, run };
 }
 
@@ -193,6 +221,7 @@ function change(
     answers: { 204: undefined },
     async run(call) {
       const { services, caller } = call.asked;
+      applyCondition(call);
       // A password is hashed before the guards see the request. One at a time keeps a caller from holding up all logins.
       await services.turns.take(`accounts ${caller.owner}`, () => work(usersOf(call), call));
       return NO_CONTENT;

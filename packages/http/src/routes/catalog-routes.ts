@@ -9,6 +9,7 @@ import {
   type SchemaReport,
 } from "@kvs/protocol";
 import type { Call } from "../call.ts";
+import { applyCollectionCondition, tagOfDefinition } from "../definitions.ts";
 import { notFound } from "../errors.ts";
 import { NO_CONTENT, type Reply, json } from "../reply.ts";
 import { COLLECTION, DATABASE, type Route } from "../route.ts";
@@ -274,11 +275,12 @@ export const CATALOG_ROUTES: readonly Route[] = [
     at: `GET ${COLLECTION}/schema`,
     summary: "Returns the schema that a collection enforces.",
     requests: ["schema"],
-    answers: { 200: output(JSON_SCHEMA, VALIDATION) },
+    answers: { 200: output(JSON_SCHEMA, VALIDATION), 304: undefined },
+    hasVersion: true,
     async run(call) {
       const rules = await call.collection.schema();
       if (rules === undefined) throw notFound("schema");
-      return json(rules);
+      return { ...json(rules), ...tagOfDefinition(rules) };
     },
   },
   {
@@ -289,7 +291,9 @@ export const CATALOG_ROUTES: readonly Route[] = [
     requests: ["setSchema", "checkSchema"],
     body: input(JSON_SCHEMA, VALIDATION),
     answers: { 200: REPORT },
+    hasVersion: true,
     async run(call) {
+      await applyCollectionCondition(call, () => call.collection.schema());
       const { schema, ...options } = call.body<{ schema: DocumentValue }>();
       return reported(
         call,
@@ -303,7 +307,11 @@ export const CATALOG_ROUTES: readonly Route[] = [
     summary: "Removes the schema of a collection.",
     requests: ["setSchema"],
     answers: { 204: undefined },
-    run: (call) => removed(call.collection.dropSchema(), "schema"),
+    hasVersion: true,
+    async run(call) {
+      await applyCollectionCondition(call, () => call.collection.schema());
+      return removed(call.collection.dropSchema(), "schema");
+    },
   },
   {
     name: "checkSchema",

@@ -25,6 +25,7 @@ export const LOGIN_ROUTES: readonly Route[] = [
     answers: { 204: undefined },
     // Otherwise the thief of a token could keep it alive by using up its account's rate.
     kind: "release",
+    opensNoDatabase: true,
     run: logOut,
   },
 ];

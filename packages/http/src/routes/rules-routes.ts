@@ -1,5 +1,6 @@
-import { type DocumentValue, decodeDocument } from "@kvs/codec";
+import { type DocumentValue, decodeDocument, toPlain } from "@kvs/codec/internal";
 import type { DocumentRules } from "@kvs/protocol";
+import { applyCollectionCondition, tagOfDefinition } from "../definitions.ts";
 import { notFound } from "../errors.ts";
 import { json } from "../reply.ts";
 import { COLLECTION, type Route } from "../route.ts";
@@ -41,11 +42,15 @@ export const RULES_ROUTES: readonly Route[] = [
     at: `GET ${COLLECTION}/rules`,
     summary: "Returns the rules of a collection.",
     requests: ["collections"],
-    answers: { 200: RULES },
+    answers: { 200: RULES, 304: undefined },
+    hasVersion: true,
     async run(call) {
       const [found] = await call.execute({ type: "collections", name: call.collectionName }, {});
       if (found?.rules === undefined) throw notFound("collection or its rules");
-      return json(call.data(found.rules));
+      return {
+        ...json(call.data(found.rules)),
+        ...tagOfDefinition(toPlain(found.rules as DocumentValue)),
+      };
     },
   },
   {
@@ -56,7 +61,11 @@ export const RULES_ROUTES: readonly Route[] = [
     requests: ["setRules", "adviseRules"],
     body: RULES,
     answers: { 200: ADVICE },
-    run: async (call) => json(await call.collection.setRules(call.body<DocumentRules>())),
+    hasVersion: true,
+    async run(call) {
+      await applyCollectionCondition(call, () => call.collection.rules());
+      return json(await call.collection.setRules(call.body<DocumentRules>()));
+    },
   },
   {
     name: "dropRules",
@@ -65,7 +74,11 @@ export const RULES_ROUTES: readonly Route[] = [
       "Removes the rules of a collection, so callers that are subject to rules can no longer access it.",
     requests: ["setRules"],
     answers: { 204: undefined },
-    run: (call) => removed(call.collection.dropRules(), "collection or its rules"),
+    hasVersion: true,
+    async run(call) {
+      await applyCollectionCondition(call, () => call.collection.rules());
+      return removed(call.collection.dropRules(), "collection or its rules");
+    },
   },
   {
     name: "adviseRules",

@@ -2,9 +2,11 @@ import {
   ExecutorTenants,
   type NewTenant,
   type TenantChange,
+  type TenantDescription,
   type Tenants,
 } from "@kvs/protocol/internal";
 import type { Call } from "../call.ts";
+import { ETAG, applyCondition, withEtag } from "../definitions.ts";
 import { NO_CONTENT, json } from "../reply.ts";
 import { type Route } from "../route.ts";
 import {
@@ -51,6 +53,7 @@ const TENANT: Schema = {
       createdAtMs: NUMBER,
       storageBytes: NUMBER,
       usage: USAGE,
+      ...ETAG,
     },
     { movedTo: MOVED_TO },
   ),
@@ -69,7 +72,7 @@ export const TENANT_ROUTES: readonly Route[] = [
     requests: ["tenants"],
     isOfLeader: true,
     answers: { 200: listOf(TENANT) },
-    run: async (call) => json(await tenantsOf(call).list()),
+    run: async (call) => json((await tenantsOf(call).list()).map(tagged)),
   },
   {
     name: "getTenant",
@@ -78,7 +81,7 @@ export const TENANT_ROUTES: readonly Route[] = [
     requests: ["tenants"],
     isOfLeader: true,
     answers: { 200: TENANT },
-    run: async (call) => json(await tenantsOf(call).get(call.parameter("tenant"))),
+    run: async (call) => json(tagged(await tenantsOf(call).get(call.parameter("tenant")))),
   },
   {
     name: "getOwnTenant",
@@ -86,7 +89,7 @@ export const TENANT_ROUTES: readonly Route[] = [
     summary: "Describes the tenant that the caller belongs to.",
     requests: ["tenants"],
     answers: { 200: TENANT },
-    run: async (call) => json(await tenantsOf(call).own()),
+    run: async (call) => json(tagged(await tenantsOf(call).own())),
   },
   {
     name: "createTenant",
@@ -115,7 +118,9 @@ export const TENANT_ROUTES: readonly Route[] = [
     requests: ["changeTenant"],
     body: QUOTAS,
     answers: { 204: undefined },
+    hasVersion: true,
     async run(call) {
+      applyCondition(call, settingsOf);
       await tenantsOf(call).setQuotas(call.parameter("tenant"), call.body<object>());
       return NO_CONTENT;
     },
@@ -130,7 +135,9 @@ export const TENANT_ROUTES: readonly Route[] = [
       { movedTo: MOVED_TO },
     ),
     answers: { 204: undefined },
+    hasVersion: true,
     async run(call) {
+      applyCondition(call, settingsOf);
       const { state, movedTo } = call.body<TenantChange>();
       await tenantsOf(call).setState(call.parameter("tenant"), state!, movedTo);
       return NO_CONTENT;
@@ -154,9 +161,22 @@ export const TENANT_ROUTES: readonly Route[] = [
     summary: "Removes a tenant with its accounts and data.",
     requests: ["changeTenant"],
     answers: { 200: output({ dropped: FLAG }) },
-    run: async (call) => json({ dropped: await tenantsOf(call).drop(call.parameter("tenant")) }),
+    hasVersion: true,
+    async run(call) {
+      applyCondition(call, settingsOf);
+      return json({ dropped: await tenantsOf(call).drop(call.parameter("tenant")) });
+    },
   },
 ];
+
+/** What the tag of a tenant covers. Its usage changes all the time. */
+function settingsOf({ id, state, movedTo, quotas }: TenantDescription): object {
+  return { id, state, movedTo, quotas };
+}
+
+function tagged(tenant: TenantDescription): object {
+  return withEtag(tenant, settingsOf(tenant));
+}
 
 /** A password is hashed before the guards see the request. One at a time keeps a caller from holding up all logins. */
 function hashing<T>(call: Call, work: (tenants: Tenants) => Promise<T>): Promise<T> {

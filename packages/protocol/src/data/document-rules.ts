@@ -88,7 +88,8 @@ export interface RulesExplanation {
   readonly write: RuleVerdict;
   /**
    * Whether the caller may insert a document like this one. The verdicts `insert`, `update` and
-   * `delete` are present if any of these operations has its own rule.
+   * `delete` are present if any of these operations has its own rule. `insert` is absent if the
+   * document does not exist, because the verdict depends on its fields.
    */
   readonly insert?: RuleVerdict;
   /** Whether the caller may update the document. */

@@ -58,6 +58,12 @@ export interface RequestScope {
   readonly results?: ResultSink | undefined;
   /** Observes the row that a request about one key or one document finds. */
   readonly witness?: RowWitness | undefined;
+  /**
+   * Called by a change of an account, a role, a tenant, a schema or rules, while no other change can
+   * intervene. It gets the stored definition as reads describe it, or `undefined` if there is none,
+   * and throws to refuse the change.
+   */
+  readonly checkDefinition?: ((stored: unknown) => void) | undefined;
   /** Observes the queries that the request runs, for a profiler. */
   readonly queries?: QueryObserver | undefined;
   /**

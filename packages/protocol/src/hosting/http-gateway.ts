@@ -73,6 +73,12 @@ export interface HttpCaller {
   open(database: string): GatewayUse | Promise<GatewayUse>;
   /** Whether it may read the documents of a collection now, or without one the keys of the database. */
   mayRead(database: string, collection: string | undefined): boolean;
+  /**
+   * Whether its roles allow any change in a collection, or without one anywhere in the database.
+   *
+   * @throws {KvsError} `BAD_DATABASE_NAME`.
+   */
+  mayWrite(database: string, collection: string | undefined): boolean;
   /** A token that stands for the password with which the request has logged in. @throws {KvsError} `FORBIDDEN` without one. */
   newToken(request: HttpRequest): Promise<{ readonly token: string; readonly expiresAtMs: number }>;
   /**

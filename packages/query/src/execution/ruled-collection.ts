@@ -76,6 +76,7 @@ export class RuledCollection implements RuledPlace {
   /** Says why the rules refuse an action on a document; `undefined` if they allow it. */
   async whyNot(action: "read" | Operation, document: StoredDocument): Promise<string | undefined> {
     if (action === "insert") return this.#whyNotChanged(undefined, document);
+    if (action === "update") return this.#whyNotChanged(document, document);
     if (action === "delete") return this.#whyNotChanged(document, undefined);
     const tests = await this.#testsFor([document]);
     const rule = this.rules.ruleFor(action);

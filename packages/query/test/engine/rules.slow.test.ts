@@ -562,7 +562,8 @@ check("explainRules reports a missing document, claim or rule", async ({ db, all
   await all.setRules({ read: {}, delete: {} });
 
   expect(await all.explainRules("own", {})).toMatchObject({ write: { isAllowed: true } });
-  expect(await all.explainRules("absent", {})).toMatchObject({ insert: absent });
+  expect(await all.explainRules("absent", {})).toMatchObject({ update: absent, delete: absent });
+  expect(await all.explainRules("absent", {})).not.toHaveProperty("insert");
 });
 
 check("a version mismatch tells her as much as any other caller", async ({ all, tasks }) => {

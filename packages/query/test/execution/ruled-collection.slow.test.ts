@@ -128,6 +128,32 @@ test("explainRules gives a verdict on each operation if the rules tell them apar
     });
   }));
 
+test.each<[string, object]>([
+  ["one owner", { owner: "ann" }],
+  ["a second owner", { owner: ["ann", "bob"] }],
+  ["another owner", { owner: "bob" }],
+  ["more owners than the rules can test", { owner: Array.from({ length: 50_000 }, () => "ann") }],
+])("for a document with %s, explainRules agrees with the writes", (_name, fields) =>
+  withDatabase(newStorage(), async (db) => {
+    const own = { owner: { $in: "$$user.sub" } };
+    const claims = { sub: "ann" };
+    const notes = db.collection("notes");
+    await notes.insert({ _id: "a", ...fields });
+    await notes.setRules({ read: {}, insert: own, update: own });
+    const ruled = db.as(claims).collection("notes");
+
+    const { insert, update } = await notes.explainRules("a", claims);
+    const outcomes = await Promise.allSettled([
+      ruled.insert({ _id: "b", ...fields }),
+      ruled.update("a", { $set: { text: "new" } }),
+    ]);
+
+    expect([insert!.isAllowed, update!.isAllowed]).toEqual(
+      outcomes.map(({ status }) => status === "fulfilled"),
+    );
+  }),
+);
+
 const TITLED = { type: "object", properties: { title: { type: "string" } } };
 const KEYED = { type: "object", properties: { _id: { type: "object" } } };
 

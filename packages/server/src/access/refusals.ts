@@ -19,7 +19,10 @@ export function forbidden({ principal, database }: Asker, need: Need): KvsError 
   const { operation, collection } = need;
   const access = accessOf(operation);
   const part = collection === undefined ? "" : `collection ${quote(collection)} of `;
-  const place = concernsServer(operation) ? "all databases" : `${part}database ${quote(database)}`;
+  // Any database would do for the list of databases, whichever one the connection uses.
+  const own =
+    operation === "databases" ? "at least one database" : `${part}database ${quote(database)}`;
+  const place = concernsServer(operation) ? "all databases" : own;
   const message =
     `${nameOf(principal)} needs ${access} access to ${place}, for the operation ${operation}; ` +
     adviceFor(principal, concernsServer(operation) ? undefined : database);

@@ -72,6 +72,14 @@ function ruleFrom(targets: readonly Target[]): OperationRule {
 /** The names that the `operations` of a grant may have. */
 export const GRANTED_OPERATIONS: readonly Operation[] = [...OPERATIONS.keys()];
 
+/** The operations that change the keys or collections of a database. */
+const CHANGES: readonly Operation[] = Object.values(REQUEST_FORMATS)
+  .filter(({ kind }) => kind.isWrite)
+  .map(({ targets }) => targets[0]!)
+  .filter(({ scope }) => scope === "database" || scope === "collection")
+  .map(({ operation }) => operation)
+  .filter((operation) => (OPERATIONS.get(operation)?.access ?? "read") !== "read");
+
 /**
  * The built-in roles that a definition of the same name replaces. Earlier formats lack them, so their stores and the scripts
  * written for those may define them.
@@ -246,6 +254,12 @@ export class Rights {
   /** Whether an operation is allowed on a collection; without one, on the whole database or server. */
   allows(operation: Operation, collection?: string): boolean {
     return this.#has(operation, concernsServer(operation) ? "server" : "collection", collection);
+  }
+
+  /** Whether some change is allowed in a collection; without one, anywhere in the database. */
+  allowsAnyChange(collection: string | undefined): boolean {
+    const scope = collection === undefined ? "anyPart" : "collection";
+    return CHANGES.some((operation) => this.#has(operation, scope, collection));
   }
 
   /** Whether a list of collections may name this one. */

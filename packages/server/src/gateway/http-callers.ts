@@ -210,6 +210,12 @@ export class SharedCaller implements HttpCaller {
     return this.#host.access.authorise(this.principal, { database, collection, operation });
   }
 
+  mayWrite(database: string, collection: string | undefined): boolean {
+    checkDatabaseName(database); // rights are remembered by this name
+    const rights = this.#host.access.rightsOf(this.principal, database);
+    return (rights?.underRules ?? rights)?.allowsAnyChange(collection) === true;
+  }
+
   async #open(database: string): Promise<GatewayUse> {
     checkDatabaseName(database); // rights are remembered by this name
     try {

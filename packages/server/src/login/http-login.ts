@@ -104,7 +104,13 @@ export async function principalOfHeader(
     throw refuse(
       "the Authorization header must use the Bearer scheme, or the Basic scheme with UTF-8 credentials",
     );
-  return logins.withPassword(origin, basic.user, basic.password);
+  return logins.withPassword(origin, userNameOf(logins, basic.user), basic.password);
+}
+
+/** A colon ends the name in the scheme Basic, so `%3A` stands for one, unless a user has that very name. */
+function userNameOf(logins: Logins, given: string): string {
+  const unescaped = given.replaceAll("%3A", ":");
+  return unescaped === given || logins.hasUser(given) ? given : unescaped;
 }
 
 /** A proxy in front of a server without accounts may pass on a password or a token of its own. */

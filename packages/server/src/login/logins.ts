@@ -144,6 +144,10 @@ export class Logins {
     return this.#deps.accounts?.hasAccounts === true;
   }
 
+  hasUser(name: string): boolean {
+    return this.#deps.accounts?.user(name) !== undefined;
+  }
+
   get acceptsJwts(): boolean {
     return this.#deps.options.jwt !== undefined;
   }

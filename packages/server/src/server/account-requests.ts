@@ -86,8 +86,11 @@ export class AccountRequests {
     // Changes take turns, and this one needs no right: unchecked, thousands of it would keep a revocation waiting.
     if (isOwn) this.#beginGuess(change, caller.principal);
     try {
-      // The caller may have lost its rights while earlier changes were made.
-      await accounts.change(change, context, () => this.#access.require(caller, request));
+      await accounts.change(change, context, () => {
+        // The caller may have lost its rights while earlier changes were made.
+        this.#access.require(caller, request);
+        context.checkDefinition?.(subjectOf(change, accounts, caller.principal));
+      });
     } catch (error) {
       if (!isKvsError(error, "FORBIDDEN") && isOwn) this.#pausedUntilMs.delete(change.name);
       throw error;
@@ -124,6 +127,17 @@ export class AccountRequests {
       "accounts require kvs-server or a ReplicatedNode";
     throw protocolError("PROTOCOL_BAD_REQUEST", message);
   }
+}
+
+/** The user, role or key that a change is about, as its list shows it. */
+function subjectOf(
+  change: AccountChange,
+  accounts: Accounts,
+  caller: Principal,
+): Listed | undefined {
+  const { action } = change;
+  const list = action.endsWith("Role") ? "roles" : action.endsWith("Key") ? "keys" : "users";
+  return LISTS[list](accounts, caller).find(({ name }) => name === change.name);
 }
 
 /** Each names the members that it shows, so that no verifier, hash or stamp can leave by being added to an account. */

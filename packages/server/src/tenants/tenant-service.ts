@@ -108,12 +108,12 @@ export class TenantService implements Service {
   /** Answers a request about tenants. It stands behind the check of rights. */
   answer(
     request: RequestOf<"tenants" | "changeTenant" | "moveTenant">,
-    { write }: RequestContext,
+    context: RequestContext,
     caller: Caller,
   ): Promise<Batches<TenantDescription> | TenantChanged | MoveProgress> {
     if (request.type === "tenants") return this.#list(request, caller.principal);
-    if (request.type === "moveTenant") return this.#move(request, write, caller);
-    return this.#change(request, write, caller);
+    if (request.type === "moveTenant") return this.#move(request, context.write, caller);
+    return this.#change(request, context, caller);
   }
 
   addMetrics(): void {
@@ -195,7 +195,7 @@ export class TenantService implements Service {
 
   async #change(
     request: RequestOf<"changeTenant">,
-    write: NumberedWrite | undefined,
+    { write, checkDefinition }: RequestContext,
     caller: Caller,
   ): Promise<TenantChanged> {
     const change = checkTenantChange(request.change);
@@ -205,6 +205,7 @@ export class TenantService implements Service {
     let isChanged = await accounts.commit(async () => {
       const operations = await this.#evaluate(change);
       access.require(caller, request); // the caller may have lost its rights while earlier changes were made
+      checkDefinition?.(this.#describe(name)[0]);
       return operations;
     }, write);
     this.#killHalted();

@@ -1,5 +1,5 @@
 /** The requests that set and read the schema of a collection, and that check its documents against one. */
-import { compareBytes } from "@kvs/codec";
+import { compareBytes, decodeDocument } from "@kvs/codec";
 import { quote } from "@kvs/env/internal";
 import {
   type Answers,
@@ -36,7 +36,7 @@ export const PART_DOCUMENTS = 10_000;
 export async function setSchema(
   { database, spaces }: { readonly database: string; readonly spaces: SpaceList },
   { collection, rules, isExplicit }: RequestOf<"setSchema">,
-  { write }: RequestContext,
+  { write, checkDefinition }: RequestContext,
 ): Promise<boolean> {
   checkCollectionName(collection);
   const wanted = rules?.bytes;
@@ -48,6 +48,7 @@ export async function setSchema(
     if (space === undefined) return false;
     const change = ({ schema, ...rest }: CatalogEntry): CatalogEntry | undefined => {
       spaces.requireNamed(space, collection);
+      checkDefinition?.(schema && decodeDocument(schema));
       if (wanted !== undefined && rest.windowMs !== undefined) throw withoutSchemas();
       if (schema && wanted ? compareBytes(schema, wanted) === 0 : schema === wanted)
         return undefined;

@@ -1,5 +1,5 @@
 /** The requests that set the rules of a collection, advise on them, and explain them. */
-import { type DocumentObject, compareBytes, encodeDocument } from "@kvs/codec";
+import { type DocumentObject, compareBytes, decodeDocument, encodeDocument } from "@kvs/codec";
 import { isKvsError, quote } from "@kvs/env/internal";
 import {
   type FoundDocument,
@@ -33,7 +33,7 @@ import { fixedWarnings } from "./rule-warnings.ts";
 export async function setRules(
   resolver: CollectionResolver,
   { collection, rules: given }: RequestOf<"setRules">,
-  { write }: RequestContext,
+  { write, checkDefinition }: RequestContext,
 ): Promise<boolean> {
   const { spaces } = resolver;
   const wanted = given?.bytes;
@@ -43,6 +43,7 @@ export async function setRules(
     if (space === undefined) return false;
     const change = ({ rules, ...rest }: CatalogEntry): CatalogEntry | undefined => {
       spaces.requireNamed(space, collection);
+      checkDefinition?.(rules && decodeDocument(rules));
       if (wanted === undefined) return rules && rest;
       requireRuledKind(collection, rest);
       if (rules && compareBytes(rules, wanted) === 0) return undefined;
@@ -113,7 +114,8 @@ export function explainRules(
           ? ruled.whyNot(operation, document)
           : unread;
       const operations = {
-        insert: verdictOf(await whyNot("insert")),
+        // Without a document there are no fields to test, and an insert may well be allowed.
+        ...(document && { insert: verdictOf(await whyNot("insert")) }),
         update: verdictOf(await whyNot("update")),
         delete: verdictOf(await whyNot("delete")),
       };
