@@ -179,11 +179,13 @@ test("a restore is offered for times in the window, with its target as one word"
   };
   const ranges = [range("10:00", "11:00", false), range("12:00", "13:00", true)];
   const offer = (typed: string, within = ranges) =>
-    restoreCommand({ target: "file:///a b's" }, within, typed);
+    restoreCommand({ target: "file:///a b's" }, within, typed, parseTime("2026-03-01 15:00Z"));
 
   expect(offer(" 2026-03-01t11:30+01:00 ")).toEqual({
     command: String.raw`kvsctl backup restore --from 'file:///a b'\''s' --at 2026-03-01T10:30:00Z --data-dir restored`,
   });
+  expect(offer("2026-03-01 14:00Z")).toHaveProperty("command");
+  expect(offer("2026-03-01 15:01Z")).toEqual({ problem: expect.stringContaining("in the future") });
   expect(offer("")).toEqual({ command: expect.not.stringContaining("--at") });
   expect(offer("", ranges.slice(0, 1))).toEqual({ problem: expect.stringContaining("newest") });
   expect(offer("2026-03-01 11:30Z")).toEqual({ problem: expect.stringContaining("cannot be") });

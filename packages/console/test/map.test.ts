@@ -112,3 +112,18 @@ test("a stored field named _distance is not taken for the distance of a query", 
 
   expect(place!.distance).toBeUndefined();
 });
+
+test("a place is labeled by a nested field, or by its id if it lacks that field", () => {
+  const documents = [
+    `{_id: "a", at: ${POINT}, properties: {name: "Munich"}}`,
+    `{_id: "b", at: ${POINT}}`,
+  ];
+
+  const places = placesOf(
+    documents.map((text) => readObject(text)),
+    "at",
+    "properties.name",
+  );
+
+  expect(places.map(({ name }) => name)).toEqual(["Munich", "b"]);
+});

@@ -37,8 +37,10 @@ export function isApiError(error: unknown, ...codes: readonly string[]): error i
 /** The error in the body of an answer that has failed. */
 export function errorOfAnswer(status: number, text: string): ApiError {
   try {
-    const { error } = JSON.parse(text) as { readonly error: ErrorMembers };
-    if (typeof error.code === "string") return new ApiError(status, error);
+    const { error, result } = JSON.parse(text) as { error: ErrorMembers; result?: object };
+    // A failed `bulkWrite` also says what it has written.
+    const details = { ...error.details, ...(result && { result }) };
+    if (typeof error.code === "string") return new ApiError(status, { ...error, details });
   } catch {
     // A proxy, or a part of the server outside the API, has answered.
   }

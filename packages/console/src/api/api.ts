@@ -22,6 +22,7 @@ export interface Answer<T> {
   readonly tag: string | undefined;
   /** The version with which that tag begins. */
   readonly version: number | undefined;
+  readonly headers: Headers;
 }
 
 export interface Page<T> {
@@ -32,7 +33,7 @@ export interface Page<T> {
 export interface ApiOptions {
   /** The URL of `/v1`, without a slash at its end. */
   readonly base: string;
-  /** A login token, an API key or a JWT. */
+  /** A login token, an API key or a JWT. It is read for each request. */
   readonly bearer?: string | undefined;
   /** Called when the server no longer accepts the credentials. */
   readonly onLoggedOut?: (error: ApiError) => void;
@@ -84,6 +85,7 @@ export class Api {
     const value = (text === "" ? undefined : (options.read ?? JSON.parse)(text)) as T;
     return {
       status: response.status,
+      headers: response.headers,
       value,
       tag: tag && `"${tag}"`,
       version: tag === undefined ? tag : Number(version),
@@ -143,6 +145,11 @@ export class Api {
     if (error.status === 401 && !error.retryable) onLoggedOut?.(error);
     throw error;
   }
+}
+
+/** The headers with which a write fails with `VERSION_MISMATCH` unless the tag is current. `undefined`: unless nothing is stored. */
+export function ifUnchanged(tag: string | undefined): Record<string, string> {
+  return tag === undefined ? { "if-none-match": "*" } : { "if-match": tag };
 }
 
 /**

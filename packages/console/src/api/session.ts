@@ -23,8 +23,3 @@ export function useSession(): Session {
 export function useApi(): Api {
   return useSession().api;
 }
-
-/** Whether the caller is known to have no right to write. Only the server knows what a custom role allows. */
-export function onlyReads({ roles }: Caller): boolean {
-  return roles.length > 0 && roles.every((role) => /^(?:read|monitor|backup)(?:@|$)/.test(role));
-}

@@ -11,6 +11,8 @@ export interface Load<T> {
   /** Whether the first attempt, or one that `reload` has asked for, is under way. */
   readonly isLoading: boolean;
   readonly reload: () => void;
+  /** Loads again, and resolves when the new value is in place. It rejects if the load fails. */
+  readonly refresh: () => Promise<void>;
 }
 
 interface Loaded<T> {
@@ -63,12 +65,17 @@ export function useLoad<T>(
     return () => stop.abort();
   }, [api, round, everyMs, ...inputs]);
   const reload = useCallback(() => setRound((old) => old + 1), []);
+  const refresh = async (): Promise<void> => {
+    const value = await latest.current(api, new AbortController().signal);
+    setLoaded({ inputs, round, value, error: undefined });
+  };
   const present = ofInputs(loaded, inputs);
   return {
     value: present?.value,
     error: present?.error,
     isLoading: present?.round !== round,
     reload,
+    refresh,
   };
 }
 

@@ -4,23 +4,28 @@ import { Button } from "../ui/button.tsx";
 import { Loading } from "../ui/loaded.tsx";
 import { ErrorNotice } from "../ui/notice.tsx";
 import { Frame } from "./frame.tsx";
-import { Entrance, LoginPage } from "./login-page.tsx";
+import { Entrance, LoginDialog, LoginPage } from "./login-page.tsx";
 import { useLogin } from "./login-state.ts";
 
 /** The frame, or what stands between the user and it. */
 export function App(): VNode {
   const { state, login } = useLogin();
   const retry = <Button onClick={() => void login.start()}>Try again</Button>;
+  const logOut = (): void => void login.logOut();
   switch (state.type) {
     case "starting":
+    case "loggingOut":
       return <Loading />;
     case "failed":
       return (
         <Entrance title="The console cannot start">
           <ErrorNotice error={state.error} />
           {retry}
+          {state.canLogOut && <Button onClick={logOut}>Log out</Button>}
         </Entrance>
       );
+    case "logoutFailed":
+      return <LogoutFailure error={state.error} onRetry={logOut} onForget={() => login.forget()} />;
     case "foreign":
       return (
         <Entrance title="Allow this address">
@@ -52,6 +57,29 @@ export function App(): VNode {
   return (
     <SessionContext.Provider value={state.session}>
       <Frame />
+      {state.hasEnded && (
+        <LoginDialog logIn={(credentials) => login.logIn(credentials)} onLogOut={logOut} />
+      )}
     </SessionContext.Provider>
+  );
+}
+
+function LogoutFailure(props: {
+  error: unknown;
+  onRetry: () => void;
+  onForget: () => void;
+}): VNode {
+  return (
+    <Entrance title="The logout failed">
+      <ErrorNotice error={props.error} />
+      <p>
+        Your login token may still work, on any node, for up to eight hours. Try again, or change
+        your password on another node to revoke all your tokens.
+      </p>
+      <Button kind="primary" onClick={props.onRetry}>
+        Try again
+      </Button>
+      <Button onClick={props.onForget}>Leave without revoking it</Button>
+    </Entrance>
   );
 }

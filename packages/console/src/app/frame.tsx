@@ -12,6 +12,7 @@ import { Page } from "../ui/page.tsx";
 import { listNames } from "./destinations.ts";
 import { GoTo } from "./go-to.tsx";
 import { PAGE_GROUPS, type PageEntry } from "./pages.ts";
+import { PasswordDialog } from "./password-dialog.tsx";
 import { hrefOf, useRoute } from "./route.ts";
 import { chooseTheme, useTheme } from "./theme.ts";
 
@@ -49,6 +50,7 @@ export function Frame(): VNode {
           />
         </div>
         <Navigation current={page} onChoose={enterPage} />
+        <TimeZone />
         <Account />
       </header>
       <main ref={main} tabIndex={-1}>
@@ -131,9 +133,19 @@ function Siblings(props: { database: string; collection: string; onChoose: () =>
   );
 }
 
+function TimeZone(): VNode {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+  return (
+    <small class="time-zone">
+      Times are in {timeZone}.{timeZone !== "UTC" && " Stored dates are in UTC."}
+    </small>
+  );
+}
+
 function Account(): VNode {
   const { caller, logOut } = useSession();
   const other = useTheme() === "dark" ? "light" : "dark";
+  const [isChangingPassword, setChangingPassword] = useState(false);
   return (
     <div class="account">
       {caller.type === "anonymous" ? (
@@ -153,6 +165,15 @@ function Account(): VNode {
         label={`Use the ${other} theme`}
         onClick={() => chooseTheme(other)}
       />
+      {caller.type === "user" && logOut && (
+        <Button
+          kind="quiet"
+          icon="lock"
+          label="Change my password"
+          onClick={() => setChangingPassword(true)}
+        />
+      )}
+      {isChangingPassword && <PasswordDialog onClose={() => setChangingPassword(false)} />}
       {logOut && <Button kind="quiet" icon="log-out" label="Log out" onClick={logOut} />}
     </div>
   );

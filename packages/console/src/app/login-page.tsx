@@ -1,6 +1,7 @@
 import { type ComponentChildren, type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Button } from "../ui/button.tsx";
+import { Dialog } from "../ui/dialog.tsx";
 import { TextField } from "../ui/field.tsx";
 import { ErrorNotice, Notice } from "../ui/notice.tsx";
 import { Tabs } from "../ui/tabs.tsx";
@@ -18,7 +19,32 @@ export interface LoginPageProps {
   readonly logIn: (credentials: Credentials) => Promise<void>;
 }
 
-export function LoginPage({ hasEnded, logIn }: LoginPageProps): VNode {
+export function LoginPage(props: LoginPageProps): VNode {
+  return (
+    <Entrance title="Log in">
+      <LoginForm {...props} />
+    </Entrance>
+  );
+}
+
+/** Covers a page that has unsaved work, when its login has ended. */
+export function LoginDialog(
+  props: Pick<LoginPageProps, "logIn"> & { onLogOut: () => void },
+): VNode {
+  // Escape closes a dialog whatever the user then answers, so it is opened anew.
+  const [round, setRound] = useState(0);
+  const close = (): void => {
+    setRound(round + 1);
+    props.onLogOut();
+  };
+  return (
+    <Dialog key={round} title="Log in again to keep your work" onClose={close}>
+      <LoginForm hasEnded logIn={props.logIn} />
+    </Dialog>
+  );
+}
+
+function LoginForm({ hasEnded, logIn }: LoginPageProps): VNode {
   const [method, setMethod] = useState<"password" | "bearer">("password");
   const [user, setUser] = useState("");
   const [password, setPassword] = useState("");
@@ -33,7 +59,7 @@ export function LoginPage({ hasEnded, logIn }: LoginPageProps): VNode {
     logIn(credentials).catch((error: unknown) => setAttempt({ isBusy: false, error }));
   };
   return (
-    <Entrance title="Log in">
+    <>
       {hasEnded && attempt === undefined && (
         <Notice>Your login has expired, or your account has changed.</Notice>
       )}
@@ -79,7 +105,7 @@ export function LoginPage({ hasEnded, logIn }: LoginPageProps): VNode {
           Log in
         </Button>
       </form>
-    </Entrance>
+    </>
   );
 }
 

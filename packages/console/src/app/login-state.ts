@@ -10,16 +10,21 @@ import { Api } from "../api/api.ts";
 import { type Caller, type Session } from "../api/session.ts";
 import { navigate, parseRoute } from "./route.ts";
 import { readStored, store } from "./storage.ts";
+import { forgetUnsavedWork, hasUnsavedWork, mayLeave } from "./unsaved-work.ts";
 
 export type LoginState =
   | { readonly type: "starting" }
-  | { readonly type: "failed"; readonly error: unknown }
+  | { readonly type: "failed"; readonly error: unknown; readonly canLogOut: boolean }
+  | { readonly type: "loggingOut" }
+  /** The server has not confirmed the logout, so the token may still work. */
+  | { readonly type: "logoutFailed"; readonly error: unknown }
   /** The server does not accept the origin of this page. */
   | { readonly type: "foreign" }
   /** `kvsctl console` has no accounts, and prints a link in place of a password. */
   | { readonly type: "needsLink" }
   | { readonly type: "needsLogin"; readonly hasEnded: boolean }
-  | { readonly type: "ready"; readonly session: Session };
+  /** With `hasEnded`, the page is kept for its unsaved work, and the user must log in again. */
+  | { readonly type: "ready"; readonly session: Session; readonly hasEnded?: true };
 
 export type Credentials =
   | { readonly user: string; readonly password: string }
@@ -43,7 +48,8 @@ export class Login {
   readonly #anonymous = new Api({ base: this.#base });
   readonly #show: (state: LoginState) => void;
   /** Answers to the requests of an earlier session must not end this one. */
-  #api: Api | undefined;
+  #session: Session | undefined;
+  #bearer: string | undefined;
 
   constructor(show: (state: LoginState) => void) {
     this.#show = show;
@@ -63,7 +69,10 @@ export class Login {
       if (isApiError(error, "NOT_API") && error.status === 403) this.#show({ type: "foreign" });
       else if (isApiError(error, "UNAUTHENTICATED") && !error.retryable)
         this.#leave(error, stored !== undefined);
-      else this.#show({ type: "failed", error });
+      else {
+        this.#bearer = stored;
+        this.#show({ type: "failed", error, canLogOut: stored !== undefined });
+      }
     }
   }
 
@@ -75,8 +84,38 @@ export class Login {
         "invalid API key or JWT: it must contain only printable ASCII characters, without spaces",
       );
     }
-    const bytes = new TextEncoder().encode(`${credentials.user}:${credentials.password}`);
+    const user = credentials.user.replaceAll(":", "%3A"); // a colon would end the name
+    const bytes = new TextEncoder().encode(`${user}:${credentials.password}`);
     return this.#enter(await this.#tokenFor(`Basic ${btoa(String.fromCodePoint(...bytes))}`));
+  }
+
+  /** Revokes the token, unless the user prefers to keep unsaved work. Never rejects. */
+  async logOut(): Promise<void> {
+    if (!mayLeave("session")) return;
+    const bearer = this.#bearer;
+    this.#session = undefined;
+    forgetUnsavedWork();
+    // A reload must not continue the session, whatever the server answers.
+    store("sessionStorage", "bearer", undefined);
+    this.#show({ type: "loggingOut" });
+    try {
+      if (bearer?.startsWith(TOKEN_PREFIX) === true) {
+        const signal = AbortSignal.timeout(LOGOUT_MS);
+        await new Api({ base: this.#base, bearer }).post("/logout", { signal });
+      }
+    } catch (error) {
+      const isVoid = isApiError(error, "UNAUTHENTICATED") && !error.retryable;
+      if (!isVoid) {
+        this.#show({ type: "logoutFailed", error });
+        return;
+      }
+    }
+    this.forget();
+  }
+
+  /** Shows the login page, without telling the server. */
+  forget(): void {
+    this.#leave(undefined, false);
   }
 
   async #tokenFor(authorization: string): Promise<string> {
@@ -85,31 +124,56 @@ export class Login {
   }
 
   async #enter(bearer: string | undefined): Promise<void> {
-    const api: Api = new Api({
-      base: this.#base,
-      bearer,
-      onLoggedOut: (error) => api === this.#api && this.#leave(error, bearer !== undefined),
-    });
-    const caller = await api.get<Caller>("/me");
-    const logOut = (): void => {
-      this.#leave(undefined, false);
-      // The tab has forgotten the token even if the server cannot be told.
-      if (caller.type === "user") api.post("/logout").catch(() => undefined);
-    };
-    // A certificate cannot be logged out, and the secret of `kvsctl console` ends with its process.
-    const canLogOut = bearer !== undefined && caller.name !== FOLDER_CALLER;
-    this.#api = api;
+    const caller = await new Api({ base: this.#base, bearer }).get<Caller>("/me");
+    const kept = this.#session;
+    if (
+      kept !== undefined &&
+      (kept.caller.type !== caller.type || kept.caller.name !== caller.name)
+    )
+      throw new Error(`to keep your unsaved work, log in as ${kept.caller.name}`);
+    this.#bearer = bearer;
     store("sessionStorage", "bearer", bearer);
-    this.#show({ type: "ready", session: { api, caller, logOut: canLogOut ? logOut : undefined } });
+    this.#session = kept ?? this.#newSession(caller);
+    this.#show({ type: "ready", session: this.#session });
+  }
+
+  #newSession(caller: Caller): Session {
+    const bearerOf = (): string | undefined => (session === this.#session ? this.#bearer : first);
+    const first = this.#bearer;
+    const api = new Api({
+      base: this.#base,
+      get bearer() {
+        return bearerOf();
+      },
+      onLoggedOut: (error) => {
+        if (session !== this.#session) return;
+        if (canLogOut && hasUnsavedWork()) this.#show({ type: "ready", session, hasEnded: true });
+        else this.#leave(error, first !== undefined);
+      },
+    });
+    // A certificate cannot be logged out, and the secret of `kvsctl console` ends with its process.
+    const canLogOut = first !== undefined && caller.name !== FOLDER_CALLER;
+    const session: Session = {
+      api,
+      caller,
+      logOut: canLogOut ? () => void this.logOut() : undefined,
+    };
+    return session;
   }
 
   #leave(error: unknown, hasEnded: boolean): void {
-    this.#api = undefined;
+    this.#session = undefined;
+    this.#bearer = undefined;
+    forgetUnsavedWork();
     store("sessionStorage", "bearer", undefined);
     const needsLink = isApiError(error) && error.details["reason"] === "link";
     this.#show(needsLink ? { type: "needsLink" } : { type: "needsLogin", hasEnded });
   }
 }
+
+/** Only a token from `/v1/login` can be revoked. An API key or a JWT is just forgotten. */
+const TOKEN_PREFIX = "kvt_";
+const LOGOUT_MS = 15_000;
 
 /** The name under which `kvsctl console` lets its user in. */
 const FOLDER_CALLER = "kvsctl console";

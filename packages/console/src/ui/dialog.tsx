@@ -2,9 +2,10 @@ import { type ComponentChildren, type RefObject, type VNode } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Api } from "../api/api.ts";
 import { useAction } from "../api/use-action.ts";
+import { useUnsavedWork } from "../app/unsaved-work.ts";
 import { Button } from "./button.tsx";
 import { TextField } from "./field.tsx";
-import { ErrorNotice } from "./notice.tsx";
+import { ErrorNotice, Notice } from "./notice.tsx";
 
 export interface DialogProps {
   readonly title: string;
@@ -47,17 +48,68 @@ export function useModal(): RefObject<HTMLDialogElement | null> {
   return element;
 }
 
+export interface DraftDialogProps extends DialogProps {
+  /** Whether closing the dialog would lose something. */
+  readonly isDirty: boolean;
+  /** For a dialog whose work is running, and not typed: a sentence that says so. */
+  readonly running?: string;
+}
+
+/** A dialog that asks before Escape, its close button or a change of the route discards its work. */
+export function DraftDialog({ isDirty, running, children, ...dialog }: DraftDialogProps): VNode {
+  const [isAsking, setAsking] = useState(false);
+  const warning = running ?? "Your changes are not saved.";
+  useUnsavedWork(isDirty && warning);
+  useLayoutEffect(() => {
+    const stop = new AbortController();
+    const onKey = (event: KeyboardEvent): void => {
+      if (event.key !== "Escape" || event.defaultPrevented) return;
+      event.preventDefault();
+      setAsking(true);
+    };
+    if (isDirty) addEventListener("keydown", onKey, stop);
+    else setAsking(false);
+    return () => stop.abort();
+  }, [isDirty]);
+  return (
+    <Dialog {...dialog} onClose={() => (isDirty ? setAsking(true) : dialog.onClose())}>
+      {isAsking && (
+        <Notice kind="warning">
+          <div class="row">
+            <span class="grow">{warning}</span>
+            <Button isSmall ref={focus} onClick={() => setAsking(false)}>
+              {running === undefined ? "Keep editing" : "Continue"}
+            </Button>
+            <Button isSmall onClick={dialog.onClose}>
+              {running === undefined ? "Discard" : "Stop"}
+            </Button>
+          </div>
+        </Notice>
+      )}
+      {children}
+    </Dialog>
+  );
+}
+
+/** A ref for a button that replaces the one with the focus. `autofocus` works only when a dialog opens. */
+export function focus(element: HTMLElement | null): void {
+  queueMicrotask(() => element?.focus());
+}
+
 export interface FormDialogProps extends DialogProps {
   /** The text of the button that submits, such as "Create". */
   readonly action: string;
   readonly isDanger?: boolean;
   readonly canSubmit?: boolean;
+  /** Whether the form has unsaved changes. Default: whether anything has been typed into it. */
+  readonly isDirty?: boolean;
   /** The dialog closes when this resolves, and shows the error if it rejects. */
   readonly onSubmit: (api: Api) => Promise<unknown>;
 }
 
 export function FormDialog(props: FormDialogProps): VNode {
-  const { action, isDanger, canSubmit = true, onSubmit, children, ...dialog } = props;
+  const { action, isDanger, canSubmit = true, isDirty, onSubmit, children, ...dialog } = props;
+  const [hasInput, setInput] = useState(false);
   const submit = useAction(async (api) => {
     await onSubmit(api);
     dialog.onClose();
@@ -67,8 +119,14 @@ export function FormDialog(props: FormDialogProps): VNode {
     if (canSubmit) submit.run();
   };
   return (
-    <Dialog {...dialog}>
-      <form class="stack" onSubmit={onForm}>
+    // A submitted form is the server's work, and `onSubmit` may itself go to another route.
+    <DraftDialog {...dialog} isDirty={(isDirty ?? hasInput) && !submit.isBusy}>
+      <form
+        class="stack"
+        onSubmit={onForm}
+        onInput={() => setInput(true)}
+        onPaste={() => setInput(true)}
+      >
         {children}
         <ErrorNotice error={submit.error} />
         <div class="dialog-buttons">
@@ -83,7 +141,7 @@ export function FormDialog(props: FormDialogProps): VNode {
           </Button>
         </div>
       </form>
-    </Dialog>
+    </DraftDialog>
   );
 }
 
@@ -96,7 +154,12 @@ export interface ConfirmationProps extends Omit<FormDialogProps, "isDanger" | "c
 export function Confirmation({ typed, children, ...form }: ConfirmationProps): VNode {
   const [text, setText] = useState("");
   return (
-    <FormDialog {...form} isDanger canSubmit={typed === undefined || text === typed}>
+    <FormDialog
+      {...form}
+      isDanger
+      isDirty={false}
+      canSubmit={typed === undefined || text === typed}
+    >
       <div>{children}</div>
       {typed !== undefined && (
         <TextField label={`Type ${typed} to confirm`} value={text} onValue={setText} />

@@ -23,7 +23,12 @@ export function formatDuration(timeMs: number): string {
 
 /** 2026-03-14 09:26:53, in the browser's time zone. */
 export function formatTime(wallMs: number): string {
-  const local = new Date(wallMs - new Date(wallMs).getTimezoneOffset() * 60_000);
-  if (Number.isNaN(local.getTime())) return String(wallMs);
-  return local.toISOString().slice(0, -5).replace("T", " ");
+  return formatUtc(wallMs - new Date(wallMs).getTimezoneOffset() * 60_000, wallMs);
+}
+
+/** The same in UTC, which is how stored dates are shown. @param invalid Is shown for a time that `Date` cannot hold. */
+export function formatUtc(wallMs: number, invalid: number = wallMs): string {
+  const date = new Date(wallMs);
+  if (Number.isNaN(date.getTime())) return String(invalid);
+  return date.toISOString().slice(0, -5).replace("T", " ");
 }

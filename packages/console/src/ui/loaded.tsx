@@ -12,6 +12,9 @@ export function Loaded<T>({ load: { value, error, isLoading }, children }: Loade
   return (
     <>
       <ErrorNotice error={error} />
+      {error !== undefined && value !== undefined && (
+        <p class="muted">What follows was loaded earlier, and may be out of date.</p>
+      )}
       {value === undefined ? isLoading && <Loading /> : children(value)}
     </>
   );

@@ -5,14 +5,15 @@ import type {
   RoleDescription,
   CallerLimits,
 } from "@kvs/protocol";
+import type { Listed } from "./change-listed.ts";
 
 export type Account = Pick<User | ApiKey, "name" | "roles" | "limits" | "createdAtMs">;
 
-export type User = UserDescription;
+export type User = UserDescription & Listed;
 
-export type ApiKey = ApiKeyDescription;
+export type ApiKey = ApiKeyDescription & Listed;
 
-export type Role = RoleDescription;
+export type Role = RoleDescription & Listed;
 
 export const LIMIT_TITLES = {
   requestsPerSecond: "Requests per second",

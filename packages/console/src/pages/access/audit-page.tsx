@@ -1,6 +1,6 @@
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
-import { isApiError } from "../../api/api-error.ts";
+import { type Api } from "../../api/api.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { changeQuery, useRoute } from "../../app/route.ts";
 import { Badge } from "../../ui/badge.tsx";
@@ -10,55 +10,29 @@ import { EmptyState } from "../../ui/empty-state.tsx";
 import { CheckField, SelectField, TextField } from "../../ui/field.tsx";
 import { formatTime } from "../../ui/format.ts";
 import { Loaded } from "../../ui/loaded.tsx";
+import { Notice } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
-import { explainFailure } from "../queries/nodes.ts";
+import { type NodeAnswers, askNodes, explainFailure, toNode } from "../queries/nodes.ts";
 import { Name } from "./account-fields.tsx";
-import type { AuditPage } from "@kvs/protocol";
+import { type AuditRecord, type NodeLog, needsMore, summaryOf, takePage } from "./audit-records.ts";
 
-/** docs/formats/audit.md lists the members. */
-interface AuditRecord {
-  readonly seq: number;
-  readonly time: string;
-  readonly category: string;
-  readonly action: string;
-  readonly outcome?: string;
-  readonly user?: string;
-  readonly address?: string;
-  readonly method?: string;
-  readonly database?: string;
-  readonly change?: object;
-  readonly details?: object;
-}
-
-interface Found extends Omit<AuditPage, "lines"> {
-  readonly records: readonly AuditRecord[];
-}
-
-/** The members of the URL's query that go to the server. */
-const FILTERS = ["node", "user", "database", "category", "action", "failed"] as const;
+/** The members of the URL's query. */
+const FILTERS = ["node", "user", "database", "category", "action", "failed", "views"] as const;
 type Filter = Readonly<Record<(typeof FILTERS)[number], string>>;
 
 const CATEGORIES = [{ value: "", title: "all" }, "login", "admin", "write", "read", "server"];
-/** Members that have a column, or that only the whole record shows. */
-const NOT_IN_SUMMARY = new Set(
-  "seq time node category action outcome user userType address connection client batch hash previous format effect until".split(
-    " ",
-  ),
-);
-const SUMMARY_CHARACTERS_MAX = 300;
 
 const COLUMNS: readonly Column<AuditRecord>[] = [
   { title: "Time", cell: ({ time }) => formatTime(Date.parse(time)) },
   { title: "User", cell: ({ user }) => user && <Name name={user} /> },
-  { title: "Category", cell: ({ category }) => category },
-  { title: "Action", cell: ({ action }) => action },
+  { title: "Node", cell: ({ node }) => node },
+  { title: "Action", cell: ({ action }) => (action === "http" ? "http login" : action) },
   {
     title: "Outcome",
     cell: ({ outcome }) =>
       outcome && <Badge kind={outcome === "ok" ? "success" : "danger"}>{outcome}</Badge>,
   },
-  { title: "Address", cell: ({ address }) => address },
   {
     title: "Details",
     kind: "wide",
@@ -66,42 +40,109 @@ const COLUMNS: readonly Column<AuditRecord>[] = [
   },
 ];
 
+interface Found {
+  readonly records: readonly AuditRecord[];
+  /** What the page of older records continues with. */
+  readonly rest: readonly NodeLog[];
+  readonly failures: NodeAnswers<unknown>["failures"];
+  /** The nodes that have answered, and have no audit log. */
+  readonly withoutLog: readonly string[];
+  readonly hasLog: boolean;
+}
+
 export function AuditPage(): VNode {
   const { query } = useRoute();
   const filter = Object.fromEntries(FILTERS.map((name) => [name, query.get(name) ?? ""])) as Filter;
-  const asked = Object.fromEntries([...FILTERS, "before"].map((name) => [name, query.get(name)]));
-  const load = useLoad(
-    (api, signal) =>
-      api.get<Found>("/audit", { query: asked, signal }).catch((error: unknown) => {
-        if (filter.node === "" || !isApiError(error, "HTTP_NOT_FOUND")) throw error;
-        throw new Error(explainFailure({ node: filter.node, error }), { cause: error });
-      }),
-    [JSON.stringify(asked)],
-  );
+  const asked = JSON.stringify(filter);
+  const [paging, setPaging] = useState<{ readonly asked: string; readonly newer: Found }>();
+  const newer = paging?.asked === asked ? paging.newer : undefined;
+  const load = useLoad((api, signal) => loadPage(api, filter, newer, signal), [asked, newer]);
+  const showNewest = (): void => {
+    setPaging(undefined);
+    load.reload();
+  };
   const search = (changed: Filter): void => {
-    changeQuery({ ...changed, before: undefined });
-    if (!query.has("before") && FILTERS.every((name) => changed[name] === filter[name]))
-      load.reload();
+    changeQuery(changed);
+    if (JSON.stringify(changed) === asked) showNewest();
+    else setPaging(undefined);
   };
   return (
-    <Page
-      title="Audit log"
-      description="Each node records the requests that it receives. The newest records are shown first."
-    >
-      {load.value?.isOn !== false && <FilterForm filter={filter} onSearch={search} />}
+    <Page title="Audit log" description="The records of all nodes, newest first.">
+      <FilterForm filter={filter} onSearch={search} />
       <Loaded load={load}>
-        {(page) =>
-          page.isOn ? (
-            <Records page={page} isNewest={!query.has("before")} />
-          ) : (
-            <EmptyState icon="list" title={`${page.node} has no audit log`}>
-              Start the server with <code>--audit-dir FOLDER</code> to record logins, denied
-              requests and administrative actions.
-            </EmptyState>
-          )
-        }
+        {(page) => (
+          <>
+            <Gaps page={page} />
+            {page.hasLog && <Records page={page} />}
+            <div class="row">
+              {newer !== undefined && <Button onClick={showNewest}>Newest</Button>}
+              {page.rest.length > 0 && (
+                <Button onClick={() => setPaging({ asked, newer: page })}>Older</Button>
+              )}
+            </div>
+          </>
+        )}
       </Loaded>
     </Page>
+  );
+}
+
+/** Each node records only the requests that it executes, so a change that was sent to a follower is in the leader's log. */
+async function loadPage(
+  api: Api,
+  { node: chosen, views, ...filter }: Filter,
+  newer: Found | undefined,
+  signal: AbortSignal,
+): Promise<Found> {
+  const given = Object.fromEntries(Object.entries(filter).filter(([, text]) => text !== ""));
+  const query = { ...given, skipViews: views !== "true" && filter.action === "" };
+  if (newer === undefined) {
+    const read = (to: ReturnType<typeof toNode>): Promise<NodeLog> =>
+      api.get<NodeLog>("/audit", { ...to, query: { ...query, ...to.query } });
+    const { answers, failures } = await askNodes(api, signal, read, chosen || undefined);
+    const logs = answers.map(({ value }) => value);
+    const withoutLog = logs.filter(({ isOn }) => !isOn).map(({ node }) => node);
+    return { ...takePage(logs), failures, withoutLog, hasLog: withoutLog.length < logs.length };
+  }
+  const failures = [...newer.failures];
+  const extend = async (log: NodeLog): Promise<NodeLog> => {
+    const to = toNode(log.node, signal);
+    try {
+      const more = await api.get<NodeLog>("/audit", {
+        ...to,
+        query: { ...query, ...to.query, before: log.next },
+      });
+      return { ...more, records: [...log.records, ...more.records] };
+    } catch (error) {
+      failures.push({ node: log.node, error });
+      return { ...log, next: undefined };
+    }
+  };
+  const logs = await Promise.all(
+    newer.rest.map(async (log) => (needsMore(log) ? extend(log) : log)),
+  );
+  return { ...newer, ...takePage(logs), failures };
+}
+
+/** Says whose records are missing. */
+function Gaps({ page: { failures, withoutLog, hasLog } }: { page: Found }): VNode {
+  const title = `${withoutLog.join(", ")} ${withoutLog.length === 1 ? "has" : "have"} no audit log`;
+  return (
+    <>
+      {failures.map((failure) => (
+        <Notice key={failure.node} kind="warning">
+          {explainFailure(failure)} Its records are missing here.
+        </Notice>
+      ))}
+      {hasLog ? (
+        withoutLog.length > 0 && <Notice kind="warning">{title}.</Notice>
+      ) : (
+        <EmptyState icon="list" title={title}>
+          Start the server with <code>--audit-dir FOLDER</code> to record logins, denied requests
+          and administrative actions.
+        </EmptyState>
+      )}
+    </>
   );
 }
 
@@ -115,8 +156,7 @@ function FilterForm(props: { filter: Filter; onSearch: (filter: Filter) => void 
     onValue: (text) => setTyped({ shown, draft: { ...draft, [name]: text } }),
   });
   const cluster = useLoad(
-    (api, signal) =>
-      api.get<{ nodeName: string; members: { name: string }[] }>("/cluster", { signal }),
+    (api, signal) => api.get<{ members: { name: string }[] }>("/cluster", { signal }),
     [],
   ).value;
   const submit = (event: Event): void => {
@@ -129,9 +169,8 @@ function FilterForm(props: { filter: Filter; onSearch: (filter: Filter) => void 
       {cluster !== undefined && cluster.members.length > 1 && (
         <SelectField
           label="Node"
-          options={cluster.members.map(({ name }) => name)}
+          options={[{ value: "", title: "all" }, ...cluster.members.map(({ name }) => name)]}
           {...bind("node")}
-          value={draft.node || cluster.nodeName}
         />
       )}
       <TextField label="User" {...bind("user")} />
@@ -143,6 +182,11 @@ function FilterForm(props: { filter: Filter; onSearch: (filter: Filter) => void 
         value={draft.failed === "true"}
         onValue={(isOn) => bind("failed").onValue(isOn ? "true" : "")}
       />
+      <CheckField
+        label="Page views"
+        value={draft.views === "true"}
+        onValue={(isOn) => bind("views").onValue(isOn ? "true" : "")}
+      />
       <Button type="submit" kind="primary" icon="search">
         Search
       </Button>
@@ -150,7 +194,7 @@ function FilterForm(props: { filter: Filter; onSearch: (filter: Filter) => void 
   );
 }
 
-function Records({ page: { records, next }, isNewest }: { page: Found; isNewest: boolean }): VNode {
+function Records({ page: { records, rest } }: { page: Found }): VNode {
   const [shown, setShown] = useState<AuditRecord>();
   const actionsOf = (record: AuditRecord): VNode => (
     <Button
@@ -166,20 +210,16 @@ function Records({ page: { records, next }, isNewest }: { page: Found; isNewest:
       <Table
         label="Audit records"
         rows={records}
-        keyOf={({ seq }) => seq}
+        keyOf={({ node, seq }) => `${node} ${seq}`}
         columns={[...COLUMNS, { title: "Actions", kind: "actions", cell: actionsOf }]}
         empty={
           <EmptyState icon="search" title="No record matches">
-            {next === undefined
+            {rest.length === 0
               ? "Names must match exactly. Reads and writes are recorded only if --audit-rules includes them."
               : "Each search covers only part of the log. Click Older to continue."}
           </EmptyState>
         }
       />
-      <div class="row">
-        {!isNewest && <Button onClick={() => changeQuery({ before: undefined })}>Newest</Button>}
-        {next !== undefined && <Button onClick={() => changeQuery({ before: next })}>Older</Button>}
-      </div>
       {shown && (
         <Dialog isWide title={`Record ${shown.seq}`} onClose={() => setShown(undefined)}>
           <pre class="card">{JSON.stringify(shown, undefined, 2)}</pre>
@@ -187,25 +227,4 @@ function Records({ page: { records, next }, isNewest }: { page: Found; isNewest:
       )}
     </>
   );
-}
-
-/** One line, in which `change` and `details` give their members. A text that could pass for several members is quoted. */
-function summaryOf(record: AuditRecord): string {
-  const { change, details, method, database, ...others } = record;
-  // Requests about the whole server name the database `default`, which says nothing.
-  const isOfServer =
-    change !== undefined || record.action === "accounts" || record.action === "auditRecords";
-  return [change, { database: isOfServer ? undefined : database }, others, details, { method }]
-    .flatMap((members) =>
-      Object.entries(members ?? {}).filter(
-        ([name]) => members === change || !NOT_IN_SUMMARY.has(name),
-      ),
-    )
-    .filter(([, value]) => value !== undefined)
-    .map(
-      ([name, value]) =>
-        `${name}=${typeof value === "string" && /^[\w.@-]+$/.test(value) ? value : JSON.stringify(value)}`,
-    )
-    .join(" ")
-    .slice(0, SUMMARY_CHARACTERS_MAX);
 }

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";
 import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useUnsavedWork } from "../../app/unsaved-work.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation, Dialog, FormDialog } from "../../ui/dialog.tsx";
@@ -15,6 +16,7 @@ import { Page } from "../../ui/page.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { AccountFields, Name, RoleBadges, RowActions } from "./account-fields.tsx";
 import { type ApiKey, accountOf, changeOf, draftOf } from "./accounts.ts";
+import { changeListed } from "./change-listed.ts";
 
 type Task = { readonly type: "new" } | { readonly type: "edit" | "revoke"; readonly key: ApiKey };
 
@@ -92,7 +94,9 @@ export function KeysPage(): VNode {
           title="Revoke the key"
           action="Revoke"
           onClose={close}
-          onSubmit={(api) => api.delete(path`/apiKeys/${task.key.name}`)}
+          onSubmit={(api) =>
+            changeListed(api, "DELETE", path`/apiKeys/${task.key.name}`, { seen: task.key })
+          }
         >
           Applications that use the key <Name name={task.key.name} /> will be disconnected and will
           not be able to log in again.
@@ -117,7 +121,8 @@ function KeyDialog(props: {
   const save = async (api: Api): Promise<void> => {
     if (apiKey !== undefined) {
       const body = changeOf(apiKey, draft);
-      if (Object.keys(body).length > 0) await api.patch(path`/apiKeys/${apiKey.name}`, { body });
+      if (Object.keys(body).length > 0)
+        await changeListed(api, "PATCH", path`/apiKeys/${apiKey.name}`, { seen: apiKey, body });
       return;
     }
     const expiresAtMs = days === "never" ? undefined : Date.now() + Number(days) * DAY_MS;
@@ -145,6 +150,7 @@ function KeyDialog(props: {
 
 function SecretDialog({ secret, onClose }: { secret: string; onClose: () => void }): VNode {
   const [isCopied, setCopied] = useState(false);
+  useUnsavedWork(!isCopied && "The new key cannot be shown again.");
   const copy = useAction(async () => {
     await navigator.clipboard.writeText(secret);
     setCopied(true);

@@ -1,6 +1,7 @@
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
-import { type Api, path } from "../../api/api.ts";
+import { isApiError } from "../../api/api-error.ts";
+import { type Api, ifUnchanged, path } from "../../api/api.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
@@ -12,6 +13,7 @@ import { Table } from "../../ui/table.tsx";
 import { Lines, Name, RowActions } from "./account-fields.tsx";
 import type { Role } from "./accounts.ts";
 import type { Grant } from "@kvs/protocol";
+import { changeListed } from "./change-listed.ts";
 
 type Task = { readonly type: "new" } | { readonly type: "edit" | "delete"; readonly role: Role };
 
@@ -72,14 +74,16 @@ export function RolesPage(): VNode {
           />
         )}
       </Loaded>
-      {task?.type === "new" && <RoleDialog taken={roles.value} onClose={close} />}
+      {task?.type === "new" && <RoleDialog onClose={close} />}
       {task?.type === "edit" && <RoleDialog role={task.role} onClose={close} />}
       {task?.type === "delete" && (
         <Confirmation
           title="Delete the role"
           action="Delete"
           onClose={close}
-          onSubmit={(api) => api.delete(path`/roles/${task.role.name}`)}
+          onSubmit={(api) =>
+            changeListed(api, "DELETE", path`/roles/${task.role.name}`, { seen: task.role })
+          }
         >
           The role <Name name={task.role.name} /> and its grants will be deleted.
         </Confirmation>
@@ -107,17 +111,9 @@ function GrantLine({
   );
 }
 
-function RoleDialog({
-  role,
-  taken,
-  onClose,
-}: {
-  role?: Role;
-  taken?: readonly Role[] | undefined;
-  onClose: () => void;
-}): VNode {
+function RoleDialog({ role, onClose }: { role?: Role; onClose: () => void }): VNode {
   const [typed, setTyped] = useState("");
-  const [lines, setLines] = useState<readonly GrantDraft[]>(
+  const [first] = useState<readonly GrantDraft[]>(
     role?.grants.map((grant) => ({
       access: grant.access,
       database: grant.database ?? BLANK.database,
@@ -125,12 +121,17 @@ function RoleDialog({
       operations: grant.operations?.join(", ") ?? "",
     })) ?? [BLANK],
   );
+  const [lines, setLines] = useState(first);
   const name = role?.name ?? typed.trim();
   const save = async (api: Api): Promise<void> => {
-    // The request would replace that role's grants without a word.
-    if (taken?.some((each) => each.name === name))
-      throw new Error(`the role ${name} already exists; choose another name, or edit that role`);
-    await api.put(path`/roles/${name}`, { body: { grants: lines.map(grantOf) } });
+    const to = path`/roles/${name}`;
+    const body = { grants: lines.map((line) => grantOf(line, role)) };
+    if (role !== undefined) return changeListed(api, "PUT", to, { seen: role, body });
+    return api.put(to, { body, headers: ifUnchanged(undefined) }).catch((error: unknown) => {
+      throw isApiError(error, "VERSION_MISMATCH")
+        ? new Error(`the role ${name} already exists; choose another name, or edit that role`)
+        : error;
+    });
   };
   return (
     <FormDialog
@@ -138,6 +139,7 @@ function RoleDialog({
       title={role ? `Edit ${name}` : "New role"}
       action={role ? "Save" : "Create"}
       canSubmit={name !== ""}
+      isDirty={typed !== "" || lines !== first}
       onSubmit={save}
       onClose={onClose}
     >
@@ -177,7 +179,13 @@ function RoleDialog({
   );
 }
 
-function grantOf({ access, database, collection, operations }: GrantDraft): Grant {
+function grantOf(
+  { access, database, operations, ...line }: GrantDraft,
+  role: Role | undefined,
+): Grant {
+  // The name of a collection may end in a space, so one that the role already has stays as it is. Spaces alone must not become "all".
+  const isStored = role?.grants.some((grant) => grant.collection === line.collection) === true;
+  const collection = isStored ? line.collection : line.collection.trim() || line.collection;
   const listed = operations.match(/[^\s,]+/g);
   return {
     access,

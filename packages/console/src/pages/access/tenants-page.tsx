@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";
 import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useUnsavedWork } from "../../app/unsaved-work.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation, Dialog, FormDialog } from "../../ui/dialog.tsx";
@@ -15,6 +16,7 @@ import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { Name, RowActions } from "./account-fields.tsx";
+import { changeListed } from "./change-listed.ts";
 import {
   type Credentials,
   QUOTA_FIELDS,
@@ -175,7 +177,7 @@ function TaskDialog(props: Extract<Task, { tenant: Tenant }> & { onClose: () => 
   const { type, tenant, onClose } = props;
   const { name } = tenant;
   const setState = (state: string) => (api: Api) =>
-    api.put(path`/tenants/${name}/state`, { body: { state } });
+    changeListed(api, "PUT", path`/tenants/${name}/state`, { seen: tenant, body: { state } });
   if (type === "edit") return <QuotaDialog tenant={tenant} onClose={onClose} />;
   if (type === "resume") {
     return (
@@ -209,7 +211,7 @@ function TaskDialog(props: Extract<Task, { tenant: Tenant }> & { onClose: () => 
       title="Drop the tenant"
       action="Drop"
       typed={name}
-      onSubmit={(api) => api.delete(path`/tenants/${name}`)}
+      onSubmit={(api) => changeListed(api, "DELETE", path`/tenants/${name}`, { seen: tenant })}
       onClose={onClose}
     >
       This deletes the tenant <Name name={name} /> with all its data, accounts and usage statistics.
@@ -228,7 +230,10 @@ function QuotaDialog(props: {
   const save = async (api: Api): Promise<void> => {
     const quotas = changedQuotas(tenant?.quotas ?? {}, draft);
     if (tenant !== undefined)
-      await api.patch(path`/tenants/${tenant.name}/quotas`, { body: quotas });
+      await changeListed(api, "PATCH", path`/tenants/${tenant.name}/quotas`, {
+        seen: tenant,
+        body: quotas,
+      });
     else {
       const body = { quotas };
       props.onCreated!(await api.put<Credentials>(path`/tenants/${name.trim()}`, { body }));
@@ -261,6 +266,7 @@ function QuotaDialog(props: {
 
 function CredentialsDialog(props: { credentials: Credentials; onClose: () => void }): VNode {
   const { user, password, url, mongodbUrl } = props.credentials;
+  useUnsavedWork("The new password cannot be shown again.");
   return (
     <Dialog title={`Credentials for ${user}`} isWide onClose={props.onClose}>
       <Notice kind="warning">

@@ -1,8 +1,9 @@
 /** Tenants as the HTTP API has them, and what the form makes of their quotas. */
 import { formatSize, sizeBytesOf } from "@kvs/env/internal";
 import type { TenantDescription, TenantCredentials, TenantQuotas } from "@kvs/protocol";
+import type { Listed } from "./change-listed.ts";
 
-export type Tenant = TenantDescription;
+export type Tenant = TenantDescription & Listed;
 
 export type Credentials = TenantCredentials;
 

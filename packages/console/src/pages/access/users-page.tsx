@@ -1,8 +1,8 @@
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";
-import { useSession } from "../../api/session.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { requireSame } from "../../app/password-dialog.tsx";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation, FormDialog } from "../../ui/dialog.tsx";
@@ -15,10 +15,9 @@ import { Page } from "../../ui/page.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { AccountFields, Name, RoleBadges, RowActions } from "./account-fields.tsx";
 import { type AccountDraft, type User, accountOf, changeOf, draftOf } from "./accounts.ts";
+import { changeListed } from "./change-listed.ts";
 
-type Task =
-  | { readonly type: "new" | "password" }
-  | { readonly type: "edit" | "delete"; readonly user: User };
+type Task = { readonly type: "new" } | { readonly type: "edit" | "delete"; readonly user: User };
 
 const COLUMNS: readonly Column<User>[] = [
   { title: "Name", cell: ({ name }) => <Name name={name} /> },
@@ -38,7 +37,6 @@ const COLUMNS: readonly Column<User>[] = [
 ];
 
 export function UsersPage(): VNode {
-  const { caller } = useSession();
   const users = useLoad((api, signal) => api.get<User[]>("/users", { signal }), []);
   const [task, setTask] = useState<Task>();
   const close = (): void => {
@@ -52,17 +50,10 @@ export function UsersPage(): VNode {
       onRemove={() => setTask({ type: "delete", user })}
     />
   );
-  const actions = (
-    <>
-      {caller.type === "user" && (
-        <Button onClick={() => setTask({ type: "password" })}>Change my password</Button>
-      )}
-      {users.value && (
-        <Button kind="primary" icon="plus" onClick={() => setTask({ type: "new" })}>
-          New user
-        </Button>
-      )}
-    </>
+  const actions = users.value && (
+    <Button kind="primary" icon="plus" onClick={() => setTask({ type: "new" })}>
+      New user
+    </Button>
   );
   return (
     <Page
@@ -87,13 +78,14 @@ export function UsersPage(): VNode {
       </Loaded>
       {task?.type === "new" && <UserDialog isFirst={users.value?.length === 0} onClose={close} />}
       {task?.type === "edit" && <UserDialog user={task.user} onClose={close} />}
-      {task?.type === "password" && <PasswordDialog onClose={() => setTask(undefined)} />}
       {task?.type === "delete" && (
         <Confirmation
           title="Delete the user"
           action="Delete"
           onClose={close}
-          onSubmit={(api) => api.delete(path`/users/${task.user.name}`)}
+          onSubmit={(api) =>
+            changeListed(api, "DELETE", path`/users/${task.user.name}`, { seen: task.user })
+          }
         >
           The user <Name name={task.user.name} /> will be deleted and disconnected.
         </Confirmation>
@@ -163,52 +155,6 @@ function UserDialog({
   );
 }
 
-/** It needs no right. The new password ends the token. */
-function PasswordDialog({ onClose }: { onClose: () => void }): VNode {
-  const [oldPassword, setOld] = useState("");
-  const [newPassword, setNew] = useState("");
-  const [repeated, setRepeated] = useState("");
-  const { logOut } = useSession();
-  const save = async (api: Api): Promise<void> => {
-    requireSame(newPassword, repeated);
-    await api.put("/me/password", { body: { oldPassword, newPassword } });
-    logOut?.();
-  };
-  return (
-    <FormDialog
-      title="Change my password"
-      action="Change and log out"
-      onSubmit={save}
-      onClose={onClose}
-    >
-      <TextField
-        label="Old password"
-        type="password"
-        autocomplete="current-password"
-        required
-        value={oldPassword}
-        onValue={setOld}
-      />
-      <TextField
-        label="New password"
-        type="password"
-        autocomplete="new-password"
-        required
-        value={newPassword}
-        onValue={setNew}
-      />
-      <TextField
-        label="New password again"
-        type="password"
-        autocomplete="new-password"
-        required
-        value={repeated}
-        onValue={setRepeated}
-      />
-    </FormDialog>
-  );
-}
-
 async function saveUser(
   api: Api,
   user: User | undefined,
@@ -223,15 +169,12 @@ async function saveUser(
     ...secret,
     ...(isDisabled !== user.isDisabled && { isDisabled }),
   };
-  if (Object.keys(body).length > 0) await api.patch(path`/users/${user.name}`, { body });
+  if (Object.keys(body).length > 0)
+    await changeListed(api, "PATCH", path`/users/${user.name}`, { seen: user, body });
 }
 
 function passwordHint(user: User | undefined, isFirst: boolean): string | undefined {
   if (user !== undefined)
     return "Leave empty to keep the current password. Changing it logs the user out.";
   return isFirst ? undefined : "Without a password, the user can log in only with a certificate.";
-}
-
-function requireSame(password: string, repeated: string): void {
-  if (password !== repeated) throw new Error("the passwords do not match");
 }

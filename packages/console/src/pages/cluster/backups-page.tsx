@@ -1,15 +1,18 @@
 import { formatSize } from "@kvs/env/internal";
-import type { BackupOverview } from "@kvs/protocol";
+import type { BackupOverview, TakenBackup } from "@kvs/protocol";
 import { type VNode } from "preact";
-import { messageOf } from "../../api/api-error.ts";
+import { useState } from "preact/hooks";
+import { isApiError, messageOf } from "../../api/api-error.ts";
+import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { changeQuery, useRoute } from "../../app/route.ts";
 import { Badge } from "../../ui/badge.tsx";
+import { Button } from "../../ui/button.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
 import { TextField } from "../../ui/field.tsx";
 import { formatDuration, formatTime } from "../../ui/format.ts";
 import { Loaded } from "../../ui/loaded.tsx";
-import { Notice } from "../../ui/notice.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { Page, Section } from "../../ui/page.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { parseTime, restoreCommand } from "./restore-command.ts";
@@ -36,10 +39,36 @@ export function BackupsPage(): VNode {
   const load = useLoad((api, signal) => api.get<BackupOverview>("/backups", { signal }), [], {
     everyMs: 3000,
   });
+  const [taken, setTaken] = useState<TakenBackup>();
+  const take = useAction(async (api) => {
+    setTaken(undefined);
+    setTaken(await api.post<TakenBackup>("/cluster/takeBackup"));
+    load.reload();
+  });
+  const isStale = load.error !== undefined;
+  const actions = load.value !== undefined && load.value.state !== "off" && (
+    <Button icon="archive" disabled={isStale} isBusy={take.isBusy} onClick={() => take.run()}>
+      Take a full backup
+    </Button>
+  );
   return (
-    <Page title="Backups">
+    <Page title="Backups" actions={actions}>
+      {take.isBusy && <Notice>Taking a full backup. It goes on if you leave this page.</Notice>}
+      {taken && (
+        <Notice kind="success">
+          The full backup of {formatSize(taken.bytes)} was completed at{" "}
+          {formatTime(taken.completedMs)}.
+        </Notice>
+      )}
+      {isApiError(take.error, "DEADLINE_EXCEEDED") ? (
+        <Notice>The full backup is taking long. It will appear below when it is complete.</Notice>
+      ) : (
+        <ErrorNotice error={take.error} />
+      )}
       <Loaded load={load}>
-        {(backup) => (backup.state === "off" ? <NoTarget /> : <Backup backup={backup} />)}
+        {(backup) =>
+          backup.state === "off" ? <NoTarget /> : <Backup backup={backup} isStale={isStale} />
+        }
       </Loaded>
     </Page>
   );
@@ -59,7 +88,7 @@ function NoTarget(): VNode {
   );
 }
 
-function Backup({ backup }: { backup: BackupOverview }): VNode {
+function Backup({ backup, isStale }: { backup: BackupOverview; isStale: boolean }): VNode {
   const { error, window, windowError } = backup;
   const failures = [
     error,
@@ -76,7 +105,7 @@ function Backup({ backup }: { backup: BackupOverview }): VNode {
             </Notice>
           ),
       )}
-      <Facts backup={backup} />
+      <Facts backup={backup} isStale={isStale} />
       {window !== undefined && window.ranges.length > 0 ? (
         <>
           <Restore backup={backup} window={window} />
@@ -117,7 +146,7 @@ function NoWindow({ backup: { window, state } }: { backup: BackupOverview }): VN
   );
 }
 
-function Facts({ backup }: { backup: BackupOverview }): VNode {
+function Facts({ backup, isStale }: { backup: BackupOverview; isStale: boolean }): VNode {
   const { state, target, lagMs, lastProofMs, isEncrypted, node } = backup;
   const isLagging = state === "ok" && (lagMs ?? 0) > LAG_WARN_MS;
   const [kind, text] = isLagging
@@ -126,9 +155,9 @@ function Facts({ backup }: { backup: BackupOverview }): VNode {
   const isKnown = state !== "following";
   const verified = lastProofMs === undefined ? "never" : formatTime(lastProofMs);
   const facts = {
-    State: <Badge kind={kind}>{text}</Badge>,
+    State: isStale ? <Badge>unknown</Badge> : <Badge kind={kind}>{text}</Badge>,
     Target: <code>{target}</code>,
-    Lag: lagMs === undefined ? "–" : formatDuration(lagMs),
+    Lag: lagMs === undefined || isStale ? "–" : formatDuration(lagMs),
     "Last verified": isKnown ? verified : "–",
     Encrypted: isEncrypted === true ? "yes" : "no",
     "Written by": isKnown ? node : "–",
@@ -204,7 +233,10 @@ function WindowBar({
   const endMs = Math.max(...ranges.map(({ toMs }) => toMs));
   const share = (ms: number): string =>
     `${Math.min(100, (100 * ms) / Math.max(1, endMs - startMs))}%`;
-  const [first, last] = [Math.ceil(startMs / 1000), Math.ceil(endMs / 1000)];
+  const [first, last] = [
+    Math.ceil(startMs / 1000),
+    Math.min(Math.ceil(endMs / 1000), Math.floor(Date.now() / 1000)),
+  ];
   const second = Number.isNaN(atMs) ? last : Math.round(atMs / 1000);
   return (
     <div>

@@ -130,8 +130,8 @@ class ClusterWatch implements Watched {
     try {
       await this.#take(await this.#get<ClusterStatus>("/cluster", { node: name }, signal), signal);
     } catch (error) {
-      // A failure of the serving node says nothing of this one.
-      if (!signal.aborted && !isApiError(error, "UNREACHABLE", "RATE_LIMITED"))
+      // A failure of the serving node, or a refusal of the caller, says nothing of this one.
+      if (!signal.aborted && !isApiError(error, "UNREACHABLE") && !isRefusal(error))
         node.failure = error;
     }
     node.endedMs = Date.now();
@@ -186,6 +186,13 @@ class ClusterWatch implements Watched {
     this.nodes.set(name, node);
     return node;
   }
+}
+
+/** Whether a node has answered, and refuses this caller. */
+export function isRefusal(error: unknown): boolean {
+  return (
+    isApiError(error) && ([401, 403, 429].includes(error.status) || error.code === "TENANT_MOVED")
+  );
 }
 
 type Query = Readonly<Record<string, string | undefined>>;

@@ -21,11 +21,14 @@ export function restoreCommand(
   { target = "", isEncrypted }: Pick<BackupOverview, "target" | "isEncrypted">,
   ranges: Ranges,
   typed: string,
+  nowMs: number = Date.now(),
 ): { readonly command: string } | { readonly problem: string } {
   const isNewest = typed.trim() === "";
   const atMs = isNewest ? Infinity : parseTime(typed);
   if (Number.isNaN(atMs))
     return { problem: `Enter a time in this format: ${formatTime(ranges.at(-1)!.toMs)}.` };
+  if (!isNewest && atMs > nowMs)
+    return { problem: "This time is in the future. Leave the field empty for the newest commit." };
   // Nothing was committed between the newest commit and a later time, as far as the target knows.
   if (!ranges.some((range) => atMs >= range.fromMs && (atMs <= range.toMs || range.isNewest))) {
     const what = isNewest ? "The newest commit" : "This time";

@@ -3,7 +3,7 @@ import { type VNode } from "preact";
 import { isApiError, messageOf } from "../../api/api-error.ts";
 import { formatTime } from "../../ui/format.ts";
 import { Notice } from "../../ui/notice.tsx";
-import { type Watched } from "./cluster-watch.ts";
+import { type Watched, isRefusal } from "./cluster-watch.ts";
 
 /** A host and a port, and nothing else that a URL can hold. */
 const ADDRESS = /^(?:[\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i;
@@ -14,6 +14,14 @@ export function StaleNotice({ watched }: { readonly watched: Watched }): VNode |
   if (failure === undefined) return null;
   const { status, heardMs } = nodes.get(servingName) ?? {};
   const reason = isApiError(failure) && failure.status > 0 ? ` ${messageOf(failure)}` : "";
+  if (isRefusal(failure)) {
+    return (
+      <Notice kind="danger">
+        The server refuses your requests.{reason}
+        {heardMs !== undefined && ` The data shown is from ${formatTime(heardMs)}.`}
+      </Notice>
+    );
+  }
   if (status === undefined) {
     return (
       <Notice kind="danger">The server is unreachable.{reason} Retrying automatically.</Notice>

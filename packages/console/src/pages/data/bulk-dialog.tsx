@@ -15,7 +15,7 @@ import { useAction, useClosing } from "../../api/use-action.ts";
 import { useFields } from "../../api/use-fields.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { Button } from "../../ui/button.tsx";
-import { FormDialog } from "../../ui/dialog.tsx";
+import { DraftDialog, FormDialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
 import { formatCount, formatDocuments } from "../../ui/format.ts";
 import { Loaded } from "../../ui/loaded.tsx";
@@ -27,7 +27,6 @@ import { preview } from "../../values/print-value.ts";
 import { readObject, readValue } from "../../values/read-value.ts";
 import { Difference } from "./difference.tsx";
 import { filterOfDocuments } from "./row-identity.ts";
-import { DraftDialog } from "./stored-dialog.tsx";
 import { type Writer } from "./stored.ts";
 
 const EXAMPLES = 3;
@@ -60,6 +59,7 @@ export function DeleteDialog(props: BulkProps): VNode {
     <FormDialog
       isWide
       isDanger
+      isDirty={false}
       title="Delete documents"
       action={count > 0 ? `Delete ${formatDocuments(count)}` : "Delete"}
       canSubmit={count > 0 && (filter !== undefined || typed === name.collection)}

@@ -28,14 +28,15 @@ export interface Described {
   readonly sizes?: Sizes;
 }
 
-/** Lists the collections of a database with their sizes. System collections come last. */
+/** Lists the collections of a database with their sizes, or as of a past moment without them. System collections come last. */
 export async function listCollections(
   api: Api,
   database: string,
   signal: AbortSignal,
+  at?: string,
 ): Promise<Described[]> {
   const list = await api.get<Described[]>(path`/databases/${database}/collections`, {
-    query: { sizes: "counted" },
+    query: at === undefined ? { sizes: "counted" } : { at },
     signal,
   });
   return list.toSorted((one, other) => compareSystemLast(one.name, other.name));

@@ -6,6 +6,7 @@ import { type CollectionName } from "../../api/documents.ts";
 import { useApi } from "../../api/session.ts";
 import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useUnsavedWork } from "../../app/unsaved-work.ts";
 import { Button } from "../../ui/button.tsx";
 import { useModal } from "../../ui/dialog.tsx";
 import { SelectField } from "../../ui/field.tsx";
@@ -34,6 +35,7 @@ export function CellEditor(props: CellEditorProps): VNode {
   const api = useApi();
   const [stored] = useState(() => storedRow(new Writer(api), name, cell.row.value, options));
   const [isDirty, setDirty] = useState(false);
+  useUnsavedWork(isDirty && "Your change of the cell is not saved.");
   const element = useModal();
   useLayoutEffect(() => keepOver(element.current!, cell.box), []);
   // A row that was shortened may lack a part of the value, and saving that would lose the rest.

@@ -2,6 +2,7 @@ import { type ComponentType, type VNode } from "preact";
 import { type CollectionOptions, ShownOptions, loadOptions } from "../../api/collection-options.ts";
 import { type CollectionName } from "../../api/documents.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
 import { changeQuery, hrefOf, useRoute } from "../../app/route.ts";
 import { EmptyState } from "../../ui/empty-state.tsx";
 import { Notice } from "../../ui/notice.tsx";
@@ -84,9 +85,8 @@ export function CollectionPage(name: CollectionName): VNode {
   const chosen = query.get("tab");
   const load = useLoad((api, signal) => loadOptions(api, name, signal), []);
   const options = load.isLoading ? undefined : (load.value ?? NO_OPTIONS);
-  // A time series has a chart, and cannot have a search index.
-  const absent = options?.timeseries === undefined ? "chart" : "search";
-  const tabs = TABS.filter(({ id }) => id !== absent || id === chosen);
+  const hidden = hiddenTabsOf(options, useReadOnly(name));
+  const tabs = TABS.filter(({ id }) => !hidden.includes(id) || id === chosen);
   const tab = tabs.find(({ id }) => id === chosen) ?? tabs[0]!;
   const parents = [
     { title: "Databases", href: hrefOf(["data"]) },
@@ -122,4 +122,10 @@ export function CollectionPage(name: CollectionName): VNode {
       </Tabs>
     </Page>
   );
+}
+
+function hiddenTabsOf(options: CollectionOptions | undefined, isReadOnly: boolean): string[] {
+  // A time series has a chart, and cannot have a search index.
+  const absent = options?.timeseries === undefined ? "chart" : "search";
+  return isReadOnly ? [absent, "import"] : [absent];
 }

@@ -3,7 +3,8 @@ import { useState } from "preact/hooks";
 import { collectionPath } from "../../api/documents.ts";
 import { isSystemCollection } from "../../api/system-collections.ts";
 import { useLoad } from "../../api/use-load.ts";
-import { hrefOf, navigate, useRoute } from "../../app/route.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
+import { changeQuery, hrefOf, navigate, useRoute } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation } from "../../ui/dialog.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
@@ -23,6 +24,7 @@ import { ChangesTab } from "./changes-tab.tsx";
 import { KindBadge } from "./collection-kind.tsx";
 import { KeysTab } from "./keys-tab.tsx";
 import { LazyView } from "./lazy-view.tsx";
+import { PastBar, ReadError, UndoAdvice } from "./past-bar.tsx";
 
 interface DatabaseName {
   readonly database: string;
@@ -59,7 +61,18 @@ export function DatabasePage({ database }: DatabaseName): VNode {
 }
 
 function CollectionsTab({ database }: DatabaseName): VNode {
-  const collections = useLoad((api, signal) => listCollections(api, database, signal), [database]);
+  const at = useRoute().query.get("at") || undefined;
+  const collections = useLoad(
+    (api, signal) => listCollections(api, database, signal, at),
+    [database, at],
+  );
+  const isReadOnly = useReadOnly({ database }) || at !== undefined;
+  const [isChoosingMoment, setChoosingMoment] = useState(false);
+  const hasPastBar = isChoosingMoment || at !== undefined;
+  const togglePast = (): void => {
+    setChoosingMoment(!hasPastBar);
+    changeQuery({ at: undefined });
+  };
   const [isCreating, setCreating] = useState(false);
   const [search, setSearch] = useState("");
   const found = collections.value?.filter(({ name }) =>
@@ -77,17 +90,31 @@ function CollectionsTab({ database }: DatabaseName): VNode {
             onInput={(event) => setSearch(event.currentTarget.value)}
           />
         </div>
-        <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
-          New collection
+        <Button icon="clock" aria-expanded={hasPastBar} onClick={togglePast}>
+          Past
         </Button>
+        {!isReadOnly && (
+          <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
+            New collection
+          </Button>
+        )}
       </div>
-      <Loaded load={collections}>
+      {hasPastBar && <PastBar database={database} at={at} onClose={togglePast} />}
+      <ReadError error={collections.error} />
+      <Loaded load={{ ...collections, error: undefined }}>
         {(all) =>
           all.length > 0 ? (
-            <Collections database={database} collections={found!} onChange={collections.reload} />
+            <Collections
+              {...{ database, at, isReadOnly }}
+              collections={found!}
+              onChange={collections.reload}
+            />
           ) : (
-            <EmptyState icon="table" title="This database has no collections">
-              Create one, or import a file.
+            <EmptyState
+              icon="table"
+              title={`This database ${at === undefined ? "has" : "had"} no collections`}
+            >
+              {!isReadOnly && "Create one, or import a file."}
             </EmptyState>
           )
         }
@@ -97,15 +124,20 @@ function CollectionsTab({ database }: DatabaseName): VNode {
   );
 }
 
-function Collections(
-  props: DatabaseName & { collections: readonly Described[]; onChange: () => void },
-): VNode {
-  const { database, onChange } = props;
+interface CollectionsProps extends DatabaseName {
+  readonly collections: readonly Described[];
+  readonly at: string | undefined;
+  readonly isReadOnly: boolean;
+  readonly onChange: () => void;
+}
+
+function Collections(props: CollectionsProps): VNode {
+  const { database, at, isReadOnly, onChange } = props;
   const shown = useShown(props.collections);
   const [dropped, setDropped] = useState<string>();
   const link = ({ name, options }: Described): VNode => (
     <div class="row">
-      <a href={hrefOf(["data", database, name])}>{name}</a>
+      <a href={hrefOf(["data", database, name], { at })}>{name}</a>
       <KindBadge options={options} />
     </div>
   );
@@ -118,13 +150,16 @@ function Collections(
         empty={<EmptyState icon="search" title="No collection matches your search" />}
         columns={[
           { title: "Name", kind: "wide", cell: link },
-          ...sizeColumns((row: Described) =>
-            row.options.viewOn === undefined ? [row] : undefined,
-          ),
+          ...(at === undefined
+            ? sizeColumns((row: Described) =>
+                row.options.viewOn === undefined ? [row] : undefined,
+              )
+            : []),
           {
             title: "Actions",
             kind: "actions",
             cell: ({ name }) =>
+              !isReadOnly &&
               !isSystemCollection(name) && (
                 <Button
                   isSmall
@@ -148,8 +183,10 @@ function Collections(
             api.delete(collectionPath({ database, collection: dropped })).then(onChange)
           }
         >
-          This removes <strong>{dropped}</strong> from {database}, with its documents and indexes,
-          and cannot be undone.
+          This removes <strong>{dropped}</strong> from {database}, with its documents and indexes.{" "}
+          <UndoAdvice database={database}>
+            Until then, Past lists the collection, and can put back its documents.
+          </UndoAdvice>
         </Confirmation>
       )}
     </>

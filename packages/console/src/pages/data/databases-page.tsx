@@ -1,6 +1,8 @@
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
+import { isApiError } from "../../api/api-error.ts";
 import { type Api, path } from "../../api/api.ts";
+import { useSession } from "../../api/session.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { hrefOf } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
@@ -18,10 +20,12 @@ import {
   sizeColumns,
   useShown,
 } from "./catalog.tsx";
+import { UndoAdvice } from "./past-bar.tsx";
 
 export function DatabasesPage(): VNode {
   const names = useLoad((api, signal) => api.get<string[]>("/databases", { signal }), []);
   const [isCreating, setCreating] = useState(false);
+  if (isApiError(names.error, "FORBIDDEN")) return <NoList />;
   const importLink = (
     <a class="button primary" href={hrefOf(["import"])}>
       <Icon name="upload" /> Import a file
@@ -50,6 +54,19 @@ export function DatabasesPage(): VNode {
         }
       </Loaded>
       {isCreating && <NewCollection onClose={() => setCreating(false)} />}
+    </Page>
+  );
+}
+
+/** For a caller who may not list the databases. */
+function NoList(): VNode {
+  const { roles } = useSession().caller;
+  return (
+    <Page title="Databases">
+      <EmptyState icon="lock" title="Your roles do not allow listing databases">
+        Your roles: {roles.join(", ") || "none"}. If your access is ruled, open a collection by its
+        address, such as <code>#/data/DATABASE/COLLECTION</code>.
+      </EmptyState>
     </Page>
   );
 }
@@ -99,7 +116,10 @@ function Databases({ names, onChange }: { names: readonly string[]; onChange: ()
           onClose={() => setDropped(undefined)}
           onSubmit={(api) => api.delete(path`/databases/${dropped}`).then(onChange)}
         >
-          This removes all collections and keys of <strong>{dropped}</strong>, and cannot be undone.
+          This removes all collections and keys of <strong>{dropped}</strong>.{" "}
+          <UndoAdvice database={dropped}>
+            {`Until then, Past can put back its documents: open #/data/${dropped} in this console.`}
+          </UndoAdvice>
         </Confirmation>
       )}
     </>

@@ -8,7 +8,7 @@ import { useAction } from "../../api/use-action.ts";
 import { useFields } from "../../api/use-fields.ts";
 import { Button } from "../../ui/button.tsx";
 import { CodeDialog } from "../../ui/code-dialog.tsx";
-import { Dialog } from "../../ui/dialog.tsx";
+import { Dialog, DraftDialog } from "../../ui/dialog.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { ValueEditor } from "../../ui/value-editor.tsx";
 import { ValueTree } from "../../ui/value-tree.tsx";
@@ -21,7 +21,7 @@ import { PastDialog } from "./past-dialog.tsx";
 import { type Query } from "./query-bar.tsx";
 import { queryAsTypeScript } from "./query-code.ts";
 import { filterOfDocuments, identityOf } from "./row-identity.ts";
-import { DraftDialog, StoredDialog } from "./stored-dialog.tsx";
+import { StoredDialog } from "./stored-dialog.tsx";
 import { Writer, storedRow } from "./stored.ts";
 
 export type DocumentTask =
@@ -61,7 +61,7 @@ export function DocumentDialog(props: DocumentDialogProps): VNode {
   if (task.type === "insert") return <InsertDialog {...props} writer={writer} />;
   if (task.type === "update") return <UpdateDialog {...bulk} />;
   if (task.type === "delete") return <DeleteDialog {...bulk} />;
-  if (task.type === "putBack") return <PastDialog {...bulk} at={at!} listed={selected} />;
+  if (task.type === "putBack") return <PastDialog {...bulk} at={at!} />;
   if (task.type === "export") return <ExportDialog {...bulk} query={query} />;
   const code = queryAsTypeScript(location, { ...name, at }, query);
   return <CodeDialog title="The query in TypeScript" code={code} onClose={onClose} />;
@@ -70,7 +70,8 @@ export function DocumentDialog(props: DocumentDialogProps): VNode {
 function RowDialog(props: DocumentDialogProps & { writer: Writer; value: AnyDocument }): VNode {
   const { name, options, at, writer, value, onClose } = props;
   if (props.identity !== undefined) {
-    if (at !== undefined) return <PastDialog {...props} at={at} listed={[value]} />;
+    if (at !== undefined)
+      return <PastDialog {...props} at={at} filter={filterOfDocuments([value], props.identity)} />;
     return (
       <StoredDialog
         {...props}

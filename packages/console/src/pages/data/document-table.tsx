@@ -7,7 +7,7 @@ import { Icon } from "../../ui/icon.tsx";
 import { NUMBER_TYPES } from "../../values/numbers.ts";
 import { preview, printName } from "../../values/print-value.ts";
 import { type DocumentWindow, type Row } from "./document-window.ts";
-import { type RowSelection } from "./row-selection.ts";
+import { type PlacedRow, type RowSelection } from "./row-selection.ts";
 import { CELL_CHARACTERS, type TableColumn, cellText, fitColumns } from "./table-columns.ts";
 import { type VirtualRow, VirtualRows } from "./virtual-rows.tsx";
 
@@ -34,7 +34,8 @@ export interface DocumentTableProps extends DocumentsViewProps {
   readonly noteTitle?: string | undefined;
   /** Absent if rows cannot be selected. */
   readonly selection?: RowSelection | undefined;
-  readonly onSelection?: (selection: RowSelection) => void;
+  /** `next` makes the new selection. It may have to read rows first, and it may fail. */
+  readonly onSelection?: (next: () => RowSelection | Promise<RowSelection>) => void;
   /** A cell that cannot be edited opens its document instead. */
   readonly canEdit?: (field: string) => boolean;
   readonly onEdit?: (cell: ChosenCell) => void;
@@ -108,19 +109,22 @@ interface Grid extends DocumentTableProps, Toggles {
 }
 
 function useToggles({ documents, selection, onSelection }: DocumentTableProps): Toggles {
-  const last = useRef<number | undefined>(undefined);
+  const last = useRef<PlacedRow | undefined>(undefined);
   return {
     toggle(index, isRange) {
       if (selection === undefined) return;
-      const from = isRange ? (last.current ?? index) : index;
-      const rows = documents.loaded(Math.min(from, index), Math.max(from, index));
-      last.current = index;
-      onSelection?.(selection.with(rows, !selection.has(documents.at(index)!)));
+      const from = isRange ? last.current : undefined;
+      const to = (last.current = { index, row: documents.at(index)! });
+      onSelection?.(() =>
+        from === undefined
+          ? selection.with([to.row], !selection.has(to.row))
+          : selection.withRange(documents, from, to),
+      );
     },
     toggleAll() {
       if (selection === undefined) return;
       const isEmpty = selection.rows.length === 0;
-      onSelection?.(selection.with(isEmpty ? documents.loaded() : selection.rows, isEmpty));
+      onSelection?.(() => selection.with(isEmpty ? documents.loaded() : selection.rows, isEmpty));
     },
   };
 }

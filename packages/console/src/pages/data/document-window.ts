@@ -82,6 +82,21 @@ export class DocumentWindow {
       .map(([, row]) => row);
   }
 
+  /** All rows from `first` to `last`. If some are not in memory, they are all read anew. There are fewer if the result has shrunk. */
+  async between(first: number, last: number): Promise<Row[]> {
+    const known = range(first, last + 1).map((at) => this.at(at));
+    if (known.every((row) => row !== undefined)) return known;
+    const { signal } = this.#stop;
+    const rows: Row[] = [];
+    while (rows.length < known.length) {
+      const limit = Math.min(PAGE_ROWS, known.length - rows.length);
+      const { documents } = await this.#source.find(first + rows.length, limit, signal);
+      if (documents.length === 0) break;
+      rows.push(...documents.map((document) => shorten(document) as Row));
+    }
+    return rows;
+  }
+
   show(first: number, last: number): void {
     this.#visible = { first, last };
     void this.#load();

@@ -2,12 +2,14 @@ import { type VNode } from "preact";
 import { useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ShownOptions } from "../../api/collection-options.ts";
 import { type CollectionName } from "../../api/documents.ts";
-import { onlyReads, useApi, useSession } from "../../api/session.ts";
+import { useApi } from "../../api/session.ts";
+import { useAction } from "../../api/use-action.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
 import { changeQuery, useRoute } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
 import { Loading } from "../../ui/loaded.tsx";
-import { Notice } from "../../ui/notice.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { CellEditor } from "./cell-editor.tsx";
 import type { DocumentDialogProps, DocumentTask } from "./document-dialogs.tsx";
 import { type SourceOptions, sourceOf } from "./document-source.ts";
@@ -55,6 +57,7 @@ export function DocumentsTab(name: CollectionName): VNode {
     const timer = setTimeout(() => setDeferred(false), hasRows ? 0 : EDITORS_DELAY_MS);
     return () => clearTimeout(timer);
   }, [hasRows]);
+  const isReadOnly = useReadOnly(name);
   const refresh = (): void => result?.documents.refresh();
   const hasPastBar = isChoosingMoment || at !== undefined;
   const togglePast = (): void => {
@@ -72,7 +75,14 @@ export function DocumentsTab(name: CollectionName): VNode {
       {hasPastBar && <PastBar database={name.database} at={at} onClose={togglePast} />}
       {result !== undefined && (
         // The key ends each selection and dialog with its query, so that Back cannot put another filter under a confirmation.
-        <Documents key={result.documents} name={name} result={result} at={at} identity={identity} />
+        <Documents
+          key={result.documents}
+          name={name}
+          result={result}
+          at={at}
+          identity={identity}
+          isReadOnly={isReadOnly}
+        />
       )}
     </>
   );
@@ -95,16 +105,21 @@ interface DocumentsProps {
   readonly result: Result;
   readonly at: string | undefined;
   readonly identity: readonly string[] | undefined;
+  readonly isReadOnly: boolean;
 }
 
-function Documents({ name, result, at, identity }: DocumentsProps): VNode {
+function Documents({ name, result, at, identity, isReadOnly }: DocumentsProps): VNode {
   const { documents, query } = result;
   const [task, setTask] = useState<Task>();
   const [chosen, setChosen] = useState<RowSelection>();
+  const select = useAction(async (_api, next: () => RowSelection | Promise<RowSelection>) => {
+    const made = next();
+    setChosen(made instanceof Promise ? await made : made);
+  });
   const [outcome, setOutcome] = useState<string>();
   const state = {
     isTree: useRoute().query.get("view") === "tree",
-    isReadOnly: onlyReads(useSession().caller),
+    isReadOnly,
     isFiltered: query.filter !== undefined,
     isPast: at !== undefined,
   };
@@ -132,16 +147,18 @@ function Documents({ name, result, at, identity }: DocumentsProps): VNode {
         {...state}
         documents={documents}
         selectedCount={selected.length}
+        isSelecting={select.isBusy}
         outcome={outcome}
         onTask={start}
       />
+      <ErrorNotice error={select.error} />
       <Rows
         {...result}
         {...state}
         sort={query.sort}
         isEditable={isEditable}
         selection={selection}
-        onSelection={setChosen}
+        onSelection={select.run}
         canEdit={(field) => isEditable && field !== "_id" && showsWhole(query.projection, field)}
         onEdit={(cell) => start({ type: "cell", ...cell })}
         onOpen={(row) => start({ type: "open", row })}
@@ -190,6 +207,7 @@ interface RowsProps extends DocumentTableProps {
   readonly isFiltered: boolean;
   readonly isPast: boolean;
   readonly isEditable: boolean;
+  readonly isReadOnly: boolean;
 }
 
 function Rows(props: RowsProps): VNode {
@@ -222,7 +240,7 @@ function Rows(props: RowsProps): VNode {
   );
 }
 
-function Nothing({ isFiltered, isPast }: RowsProps): VNode {
+function Nothing({ isFiltered, isPast, isReadOnly }: RowsProps): VNode {
   if (isFiltered)
     return (
       <EmptyState icon="search" title="No document matches the filter">
@@ -235,6 +253,7 @@ function Nothing({ isFiltered, isPast }: RowsProps): VNode {
         Choose another time, or go back to the present.
       </EmptyState>
     );
+  if (isReadOnly) return <EmptyState icon="table" title="There are no documents here yet" />;
   const action = (
     <Button icon="upload" onClick={() => changeQuery({ tab: "import" })}>
       Import a file

@@ -9,6 +9,8 @@ import { type DocumentWindow } from "./document-window.ts";
 interface ToolbarProps {
   readonly documents: DocumentWindow;
   readonly selectedCount: number;
+  /** Whether rows are being read for the selection. No action starts meanwhile, because it would miss them. */
+  readonly isSelecting: boolean;
   /** What the last write has done. */
   readonly outcome: string | undefined;
   readonly isTree: boolean;
@@ -22,7 +24,8 @@ interface ToolbarProps {
 export function DocumentsToolbar(props: ToolbarProps): VNode {
   const { documents, selectedCount, isTree, isPast, isReadOnly, onTask } = props;
   const scope = selectedCount > 0 ? "selected" : props.isFiltered ? "matches" : "all";
-  const start = (type: Exclude<DocumentTask["type"], "open">) => () => onTask({ type });
+  const start = (type: Exclude<DocumentTask["type"], "open">) => () =>
+    props.isSelecting || onTask({ type });
   return (
     <div class="row">
       <Status {...props} />
@@ -46,8 +49,8 @@ export function DocumentsToolbar(props: ToolbarProps): VNode {
         {isReadOnly ? (
           <Badge>read-only</Badge>
         ) : isPast ? (
-          <Button isSmall disabled={selectedCount === 0} onClick={start("putBack")}>
-            Put back selected
+          <Button isSmall disabled={documents.rowCount === 0} onClick={start("putBack")}>
+            Put back {scope}
           </Button>
         ) : (
           <>
@@ -76,7 +79,7 @@ function Tool(props: ButtonProps): VNode {
   );
 }
 
-function Status({ documents, selectedCount, outcome }: ToolbarProps): VNode {
+function Status({ documents, selectedCount, isSelecting, outcome }: ToolbarProps): VNode {
   const isBusy = documents.isLoading || documents.isCounting;
   return (
     <div class="row grow">
@@ -92,7 +95,11 @@ function Status({ documents, selectedCount, outcome }: ToolbarProps): VNode {
         onClick={() => documents.refresh()}
       />
       <span role="status" class="row">
-        {selectedCount > 0 && <Badge kind="accent">{formatCount(selectedCount)} selected</Badge>}
+        {isSelecting ? (
+          <Badge>Selecting…</Badge>
+        ) : (
+          selectedCount > 0 && <Badge kind="accent">{formatCount(selectedCount)} selected</Badge>
+        )}
         {outcome !== undefined && <Badge kind="success">{outcome}</Badge>}
       </span>
       {isBusy && (

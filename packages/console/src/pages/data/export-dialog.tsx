@@ -20,7 +20,7 @@ import {
 } from "../../api/documents.ts";
 import { useAction, useClosing } from "../../api/use-action.ts";
 import { Button } from "../../ui/button.tsx";
-import { Dialog } from "../../ui/dialog.tsx";
+import { DraftDialog } from "../../ui/dialog.tsx";
 import { CheckField, SelectField } from "../../ui/field.tsx";
 import { formatCount, formatDocuments } from "../../ui/format.ts";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
@@ -67,7 +67,7 @@ const PART_CHARACTERS = 1 << 20;
 
 interface ExportProps {
   readonly name: CollectionName;
-  readonly query: Query;
+  readonly query: Query | { readonly pipeline: readonly AnyDocument[] };
   readonly at: string | undefined;
   readonly selectedCount: number;
   readonly onClose: () => void;
@@ -80,6 +80,7 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
   const [progress, setProgress] = useState("");
   const [losses, setLosses] = useState({ count: 0, first: "" });
   const signal = useClosing();
+  const route = "pipeline" in query ? "aggregate" : "find";
   const run = useAction(async (api) => {
     const lost = { count: 0, first: "" };
     const onLoss = (text: string): void => {
@@ -93,7 +94,7 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
     const blob = await stoppable(api, signal, (comment) => {
       const body = exactBody({ ...query, comment, pageSize: 1000 });
       const documents = (doing: string): AsyncIterable<AnyDocument> =>
-        documentsOf(api, `${collectionPath(name)}/find`, { body, at, signal }, (count) =>
+        documentsOf(api, `${collectionPath(name)}/${route}`, { body, at, signal }, (count) =>
           setProgress(`${doing}: ${formatCount((exported = count))} documents`),
         );
       return blobOf(linesOf(format, hasMark, documents, { onLoss, onLimits: setLimits }));
@@ -103,25 +104,18 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
     setLosses(lost);
   });
   return (
-    <Dialog title={`Export ${name.collection}`} onClose={onClose}>
-      <p>{describeContent(selectedCount, at)}</p>
-      <SelectField
-        label="Format"
-        options={FORMATS}
-        hint={FORMATS.find(({ value }) => value === format)!.hint}
-        value={format}
-        onValue={setFormat}
-        disabled={run.isBusy}
-      />
-      {format === "csv" && (
-        <CheckField
-          label="Byte order mark"
-          hint="lets Excel detect UTF-8"
-          value={hasMark}
-          onValue={setHasMark}
-          disabled={run.isBusy}
-        />
-      )}
+    <DraftDialog
+      title={`Export ${name.collection}`}
+      isDirty={run.isBusy}
+      running="The export is still running."
+      onClose={onClose}
+    >
+      <p>
+        {route === "find"
+          ? describeContent(selectedCount, at)
+          : "The file will contain the whole result of the pipeline."}
+      </p>
+      <FormatFields {...{ format, setFormat, hasMark, setHasMark }} disabled={run.isBusy} />
       {progress !== "" && <Notice kind={run.isBusy ? "info" : "success"}>{progress}</Notice>}
       {losses.count > 0 && (
         <Notice kind="warning">
@@ -137,7 +131,45 @@ export function ExportDialog({ name, query, at, selectedCount, onClose }: Export
           Export
         </Button>
       </div>
-    </Dialog>
+    </DraftDialog>
+  );
+}
+
+interface FormatFieldsProps {
+  readonly format: Format;
+  readonly setFormat: (format: Format) => void;
+  readonly hasMark: boolean;
+  readonly setHasMark: (hasMark: boolean) => void;
+  readonly disabled: boolean;
+}
+
+function FormatFields({
+  format,
+  setFormat,
+  hasMark,
+  setHasMark,
+  disabled,
+}: FormatFieldsProps): VNode {
+  return (
+    <>
+      <SelectField
+        label="Format"
+        options={FORMATS}
+        hint={FORMATS.find(({ value }) => value === format)!.hint}
+        value={format}
+        onValue={setFormat}
+        disabled={disabled}
+      />
+      {format === "csv" && (
+        <CheckField
+          label="Byte order mark"
+          hint="lets Excel detect UTF-8"
+          value={hasMark}
+          onValue={setHasMark}
+          disabled={disabled}
+        />
+      )}
+    </>
   );
 }
 

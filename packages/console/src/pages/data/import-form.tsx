@@ -13,6 +13,7 @@ import { type CollectionName } from "../../api/documents.ts";
 import { useApi } from "../../api/session.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { hrefOf } from "../../app/route.ts";
+import { useUnsavedWork } from "../../app/unsaved-work.ts";
 import { Button } from "../../ui/button.tsx";
 import { CheckField, SelectField, TextField } from "../../ui/field.tsx";
 import { formatCount } from "../../ui/format.ts";
@@ -246,9 +247,9 @@ function useImport(onRunning: (isRunning: boolean) => void) {
   const latest = useRef<AbortController | undefined>(undefined);
   const stop = (): void => latest.current?.abort();
   useEffect(() => stop, []);
+  useUnsavedWork(state?.phase === "running" && "The import is running, and would stop half way.");
   const start = async (plan: ImportPlan): Promise<void> => {
     const running = (latest.current = new AbortController());
-    addEventListener("beforeunload", (event) => event.preventDefault(), running);
     onRunning(true);
     await importFile(api, plan, running.signal, setState);
     running.abort();

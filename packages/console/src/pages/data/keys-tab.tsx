@@ -7,10 +7,12 @@ import { exactAnswer, exactBody } from "../../api/documents.ts";
 import { useApi } from "../../api/session.ts";
 import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
 import { changeQuery, useRoute } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
+import { DraftDialog } from "../../ui/dialog.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
-import { TextField } from "../../ui/field.tsx";
+import { SelectField, TextField } from "../../ui/field.tsx";
 import { Loaded } from "../../ui/loaded.tsx";
 import { ErrorNotice } from "../../ui/notice.tsx";
 import { Table } from "../../ui/table.tsx";
@@ -18,7 +20,8 @@ import { ValueEditor } from "../../ui/value-editor.tsx";
 import { Value } from "../../ui/value-tree.tsx";
 import { preview, printLine } from "../../values/print-value.ts";
 import { readValue } from "../../values/read-value.ts";
-import { DraftDialog, StoredDialog } from "./stored-dialog.tsx";
+import { type ExpiryDraft, describeExpiry, describeNewExpiry, readExpiry } from "./key-expiry.ts";
+import { StoredDialog } from "./stored-dialog.tsx";
 import { Writer, storedKey } from "./stored.ts";
 
 const PAGE_KEYS = 50;
@@ -42,6 +45,7 @@ export function KeysTab({ database }: { readonly database: string }): VNode {
     [database, prefix, after],
   );
   const [open, setOpen] = useState<Entry | "new">();
+  const isReadOnly = useReadOnly({ database });
   const find = (event: Event): void => {
     event.preventDefault();
     if (typed === prefix && after === "") page.reload();
@@ -62,9 +66,11 @@ export function KeysTab({ database }: { readonly database: string }): VNode {
         <Button type="submit" icon="search">
           Find
         </Button>
-        <Button kind="primary" icon="plus" onClick={() => setOpen("new")}>
-          New key
-        </Button>
+        {!isReadOnly && (
+          <Button kind="primary" icon="plus" onClick={() => setOpen("new")}>
+            New key
+          </Button>
+        )}
       </form>
       <Loaded load={page}>
         {(keys) => <Keys {...keys} prefix={prefix} after={after} onOpen={setOpen} />}
@@ -73,6 +79,7 @@ export function KeysTab({ database }: { readonly database: string }): VNode {
         <KeyDialog
           database={database}
           entry={open}
+          isReadOnly={isReadOnly}
           onChange={page.reload}
           onClose={() => setOpen(undefined)}
         />
@@ -180,30 +187,25 @@ async function scan(
 interface KeyDialogProps {
   readonly database: string;
   readonly entry: Entry | "new";
+  readonly isReadOnly: boolean;
   readonly onChange: () => void;
   readonly onClose: () => void;
 }
 
-function KeyDialog({ database, entry, onChange, onClose }: KeyDialogProps): VNode {
+function KeyDialog({ database, entry, isReadOnly, onChange, onClose }: KeyDialogProps): VNode {
   const api = useApi();
   const [writer] = useState(() => new Writer(api));
   const [key, setKey] = useState("");
   const [text, setText] = useState("");
-  const [seconds, setSeconds] = useState("");
-  const ttlMs = seconds === "" ? undefined : Math.round(Number(seconds) * 1000);
-  const hint = `If empty, the key never expires${entry === "new" ? "" : ", even if it had an expiry before"}.`;
-  const expiry = (
-    <TextField
-      type="number"
-      label="Expires after seconds"
-      hint={hint}
-      value={seconds}
-      onValue={setSeconds}
-    />
-  );
+  const [firstDraft] = useState<ExpiryDraft>({
+    mode: entry === "new" ? "never" : "keep",
+    text: "",
+  });
+  const [draft, setDraft] = useState(firstDraft);
+  const expiry = <ExpiryFields isNew={entry === "new"} draft={draft} onDraft={setDraft} />;
   const put = useAction(async (_api, typed: string) => {
     if (key === "") throw new Error("enter a key");
-    await storedKey(writer, database, readKey(key), ttlMs)
+    await storedKey(writer, database, readKey(key), () => readExpiry(draft))
       .write(readValue(typed), undefined)
       .catch((error: unknown) => {
         throw isApiError(error, "VERSION_MISMATCH")
@@ -214,12 +216,16 @@ function KeyDialog({ database, entry, onChange, onClose }: KeyDialogProps): VNod
     onClose();
   });
   if (entry !== "new") {
-    const stored = storedKey(writer, database, entry.key, ttlMs);
+    const stored = storedKey(writer, database, entry.key, () => readExpiry(draft));
     return (
       <StoredDialog
         title={`Key ${preview(entry.key, 60)}`}
         noun="key"
         stored={stored}
+        isReadOnly={isReadOnly}
+        isDirty={draft !== firstDraft}
+        describe={describeExpiry}
+        describeSave={(base) => describeNewExpiry(draft, base)}
         onChange={onChange}
         onClose={onClose}
       >
@@ -249,5 +255,37 @@ function KeyDialog({ database, entry, onChange, onClose }: KeyDialogProps): VNod
         </Button>
       </div>
     </DraftDialog>
+  );
+}
+
+const EXPIRY_MODES = [
+  { value: "keep", title: "As before" },
+  { value: "never", title: "Never" },
+  { value: "after", title: "After a time" },
+] as const;
+
+function ExpiryFields(props: {
+  isNew: boolean;
+  draft: ExpiryDraft;
+  onDraft: (draft: ExpiryDraft) => void;
+}): VNode {
+  const { isNew, draft, onDraft } = props;
+  return (
+    <div class="row fields">
+      <SelectField
+        label="Expires"
+        options={EXPIRY_MODES.slice(isNew ? 1 : 0)}
+        value={draft.mode}
+        onValue={(mode) => onDraft({ ...draft, mode })}
+      />
+      {draft.mode === "after" && (
+        <TextField
+          label="Time to live"
+          placeholder="such as 90 s or 7 days"
+          value={draft.text}
+          onValue={(text) => onDraft({ ...draft, text })}
+        />
+      )}
+    </div>
   );
 }

@@ -5,7 +5,7 @@ import { path } from "../../api/api.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { changeQuery } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
-import { formatTime } from "../../ui/format.ts";
+import { formatDuration, formatTime } from "../../ui/format.ts";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 
 const SHORTCUTS = [
@@ -30,14 +30,31 @@ interface PastBarProps {
   readonly onClose: () => void;
 }
 
-/** Chooses the moment whose documents are shown, and says how far back the server can go. */
-export function PastBar({ database, at, onClose }: PastBarProps): VNode {
-  // A role that may not read the statistics can still try a moment.
-  const { value: stats } = useLoad(
+/** The statistics of a database. `undefined` while they are loaded, and if the role may not read them. */
+function useStats(database: string): Stats | undefined {
+  return useLoad(
     (api, signal) => api.get<Stats>(path`/databases/${database}`, { signal }),
     [database],
     { everyMs: 10_000 },
+  ).value;
+}
+
+/** Says whether the removal of documents can be undone. @param children How, if the server keeps history. */
+export function UndoAdvice(props: { readonly database: string; readonly children: string }): VNode {
+  const stats = useStats(props.database);
+  if (stats === undefined) return <>Only history or a backup can undo this.</>;
+  if (stats.history === undefined) return <>History is off, so only a backup can undo this.</>;
+  return (
+    <>
+      The server keeps history for up to {formatDuration(stats.history.windowMs)}. {props.children}
+    </>
   );
+}
+
+/** Chooses the moment whose documents are shown, and says how far back the server can go. */
+export function PastBar({ database, at, onClose }: PastBarProps): VNode {
+  // A role that may not read the statistics can still try a moment.
+  const stats = useStats(database);
   const [typed, setTyped] = useState("");
   useLayoutEffect(() => setTyped(formatTime(timeOf(at) ?? Date.now()).replace(" ", "T")), [at]);
   const history = stats?.history;

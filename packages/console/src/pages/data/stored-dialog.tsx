@@ -6,12 +6,12 @@
  */
 import { type DocumentValue } from "@kvs/codec";
 import { type ComponentChildren, type VNode } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { isApiError } from "../../api/api-error.ts";
 import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { Button } from "../../ui/button.tsx";
-import { Dialog, type DialogProps } from "../../ui/dialog.tsx";
+import { DraftDialog, focus } from "../../ui/dialog.tsx";
 import { Loading } from "../../ui/loaded.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { ValueEditor } from "../../ui/value-editor.tsx";
@@ -31,6 +31,12 @@ export interface StoredDialogProps {
   readonly isReadOnly?: boolean;
   /** Further fields of the editor. */
   readonly children?: ComponentChildren;
+  /** Whether those fields have been changed. */
+  readonly isDirty?: boolean;
+  /** Says what else is known of the stored value. */
+  readonly describe?: (found: Versioned) => string;
+  /** Says what else a save does to the stored value. @throws {Error} if a further field is invalid. */
+  readonly describeSave?: (base: Versioned | undefined) => string;
   readonly onChange: () => void;
   readonly onClose: () => void;
 }
@@ -56,7 +62,7 @@ export function StoredDialog(props: StoredDialogProps): VNode {
     done();
   });
   return (
-    <DraftDialog isWide title={title} isDirty={isDirty} onClose={onClose}>
+    <DraftDialog isWide title={title} isDirty={isDirty || props.isDirty === true} onClose={onClose}>
       <ErrorNotice error={load.error ?? remove.error} />
       {found === undefined ? (
         <Missing
@@ -72,6 +78,7 @@ export function StoredDialog(props: StoredDialogProps): VNode {
           <div class="value-box">
             <ValueTree label="Value" value={found.value} openLevels={1} />
           </div>
+          {props.describe && <p>{props.describe(found)}</p>}
           {mode === "delete" && <Notice kind="warning">Delete this {noun}?</Notice>}
           <div class="dialog-buttons" key={mode}>
             <small class="grow">{found.version !== undefined && `Version ${found.version}`}</small>
@@ -101,11 +108,6 @@ export function StoredDialog(props: StoredDialogProps): VNode {
   );
 }
 
-/** Each step replaces the button that had the focus. `autofocus` works only when a dialog opens. */
-function focus(element: HTMLElement | null): void {
-  queueMicrotask(() => element?.focus());
-}
-
 function Missing(props: {
   isLoading: boolean;
   hasFailed: boolean;
@@ -122,44 +124,6 @@ function Missing(props: {
         </div>
       )}
     </>
-  );
-}
-
-/** A dialog that asks before Escape or its close button discards what was typed. */
-export function DraftDialog({
-  isDirty,
-  children,
-  ...dialog
-}: DialogProps & { readonly isDirty: boolean }): VNode {
-  const [isAsking, setAsking] = useState(false);
-  useEffect(() => {
-    const stop = new AbortController();
-    const onKey = (event: KeyboardEvent): void => {
-      if (event.key !== "Escape" || event.defaultPrevented) return;
-      event.preventDefault();
-      setAsking(true);
-    };
-    if (isDirty) addEventListener("keydown", onKey, stop);
-    if (isDirty) addEventListener("beforeunload", (event) => event.preventDefault(), stop);
-    return () => stop.abort();
-  }, [isDirty]);
-  return (
-    <Dialog {...dialog} onClose={() => (isDirty ? setAsking(true) : dialog.onClose())}>
-      {isAsking && (
-        <Notice kind="warning">
-          <div class="row">
-            <span class="grow">Your changes are not saved.</span>
-            <Button isSmall ref={focus} onClick={() => setAsking(false)}>
-              Keep editing
-            </Button>
-            <Button isSmall onClick={dialog.onClose}>
-              Discard
-            </Button>
-          </div>
-        </Notice>
-      )}
-      {children}
-    </Dialog>
   );
 }
 
@@ -180,6 +144,7 @@ function Editing({
   stored,
   noun,
   children,
+  describeSave,
   onDirty,
   onSaved,
   onClose,
@@ -188,6 +153,7 @@ function Editing({
     first,
     stored,
     onSaved,
+    describeSave,
   );
   const changes = useMemo(
     () => reviewed && changesOf(base?.value, reviewed.value),
@@ -221,6 +187,7 @@ function Editing({
       ) : (
         <div class="stack">
           <Difference label="Your changes" changes={changes} />
+          {describeSave && <p>{describeSave(base)}</p>}
           <ErrorNotice error={save.error} />
           <div class="dialog-buttons">
             <Button icon="left" onClick={() => setReviewed(undefined)}>
@@ -242,12 +209,20 @@ function Editing({
 }
 
 /** `base` is the version that a write demands, and `reviewed` the value of the text while its difference is shown. */
-function useEdit(first: Versioned, stored: Stored, onSaved: () => void) {
+function useEdit(
+  first: Versioned,
+  stored: Stored,
+  onSaved: () => void,
+  check?: (base: Versioned | undefined) => unknown,
+) {
   const [base, setBase] = useState<Versioned | undefined>(first);
   const [text, setText] = useState(() => printValue(first.value));
   const [reviewed, setReviewed] = useState<{ readonly value: DocumentValue }>();
   const [conflict, setConflict] = useState<Conflict>();
-  const review = useAction(async (_api, typed: string) => setReviewed({ value: readValue(typed) }));
+  const review = useAction(async (_api, typed: string) => {
+    check?.(base);
+    setReviewed({ value: readValue(typed) });
+  });
   const save = useAction(async (_api, mine: DocumentValue) => {
     try {
       await stored.write(mine, base);

@@ -8,7 +8,7 @@ import {
 } from "@kvs/codec/internal";
 import type { TimeSeriesOptions } from "@kvs/protocol";
 import { ApiError, isApiError } from "../../api/api-error.ts";
-import { type Answer, type Api, type CallOptions, path } from "../../api/api.ts";
+import { type Answer, type Api, type CallOptions, ifUnchanged, path } from "../../api/api.ts";
 import { type CollectionOptions } from "../../api/collection-options.ts";
 import {
   type CollectionName,
@@ -31,6 +31,8 @@ export interface Versioned {
   readonly version: number | undefined;
   /** Its `ETag`. Unlike the version, it differs for a document that was deleted and inserted again. */
   readonly tag?: string | undefined;
+  /** Present for a key that expires. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** The writes fail with `VERSION_MISMATCH` if what is stored is not `base`. */
@@ -79,14 +81,20 @@ export class Writer {
   }
 }
 
-/** @param ttlMs Of what is written. */
+/** What a write does to the expiry of a key. With neither member, the key never expires. */
+export interface Expiry {
+  readonly ttlMs?: number;
+  readonly keepTtl?: true;
+}
+
+/** @param expiryOf Is called for each write. */
 export function storedKey(
   writer: Writer,
   database: string,
   key: DocumentValue,
-  ttlMs?: number,
+  expiryOf: () => Expiry,
 ): Stored {
-  return storedAt(writer, path`/databases/${database}/keys/${exactBody(key)}`, ttlMs);
+  return storedAt(writer, path`/databases/${database}/keys/${exactBody(key)}`, expiryOf);
 }
 
 /** The document or the point that a row of a query shows. */
@@ -190,17 +198,23 @@ export function filterOfWhole(document: DocumentValue, filter: object): object {
   return { ...filter, $expr: { $eq: ["$$ROOT", { $literal: document }] } };
 }
 
-function storedAt(writer: Writer, to: string, ttlMs?: number): Stored {
+function storedAt(writer: Writer, to: string, expiryOf?: () => Expiry): Stored {
   const query = { type: "json" };
   return {
     async read(signal) {
       const exact = exactAnswer();
       try {
-        return await writer.api.call("GET", to, {
+        const { value, version, tag, headers } = await writer.api.call("GET", to, {
           ...exact,
           query: { ...exact.query, ...query },
           signal,
         });
+        return {
+          value,
+          version,
+          tag,
+          expiresAtMs: Number(headers.get("kvs-expires-at-ms")) || undefined,
+        };
       } catch (error) {
         if (isApiError(error, "HTTP_NOT_FOUND")) return undefined;
         throw error;
@@ -208,7 +222,7 @@ function storedAt(writer: Writer, to: string, ttlMs?: number): Stored {
     },
     write: (value, base) =>
       writer.send("PUT", to, {
-        query: { ...query, ttlMs },
+        query: { ...query, ...expiryOf?.() },
         headers: conditionOf(base),
         body: exactBody(value),
       }),
@@ -217,7 +231,7 @@ function storedAt(writer: Writer, to: string, ttlMs?: number): Stored {
 }
 
 function conditionOf(base: Versioned | undefined): Record<string, string> {
-  return base === undefined ? { "if-none-match": "*" } : { "if-match": base.tag ?? "" };
+  return ifUnchanged(base && (base.tag ?? ""));
 }
 
 /** An id such as an object has no URL, and so its document no `ETag`. Its writes demand the whole old document instead. */

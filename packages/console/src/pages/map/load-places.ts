@@ -46,7 +46,7 @@ export async function loadPlaces(
   const near = nearOf(filter);
   const projection = {
     [field.split(".")[0]!]: 1,
-    [label]: 1,
+    [label.split(".")[0]!]: 1,
     ...(near && { [DISTANCE]: { $meta: "geoNearDistance" } }),
   };
   const query = { filter, sort, limit: DOCUMENTS_MAX + 1, ...(!isWhole && { projection }) };

@@ -2,9 +2,9 @@ import { type VNode } from "preact";
 import { useContext, useState } from "preact/hooks";
 import { ShownOptions } from "../../api/collection-options.ts";
 import { type CollectionName } from "../../api/documents.ts";
-import { onlyReads, useSession } from "../../api/session.ts";
 import { useLoadedFields } from "../../api/use-fields.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
 import { changeQuery, useRoute } from "../../app/route.ts";
 import { EmptyState } from "../../ui/empty-state.tsx";
 import { SelectField } from "../../ui/field.tsx";
@@ -45,12 +45,16 @@ export function MapTab(name: CollectionName): VNode {
   );
 }
 
-/** The top-level fields that can name a place, the likeliest first. */
+/** The fields that can name a place, the likeliest first. */
 function labelsOf(fields: Fields): string[] {
   const texts = [...fields.keys()].filter(
-    (path) => /^[^$.]+$/.test(path) && fields.get(path)!.has("string"),
+    (path) => !path.includes("$") && fields.get(path)!.has("string"),
   );
-  return [...texts.filter((path) => /^(?:name|title|label)$/i.test(path)), "_id", ...texts];
+  return [
+    ...texts.filter((path) => /^(?:properties\.)?(?:name|title|label)$/i.test(path)),
+    "_id",
+    ...texts,
+  ];
 }
 
 function MapOfFields(props: {
@@ -113,7 +117,7 @@ function PlaceDialog(props: {
 }): VNode {
   const options = useContext(ShownOptions)!;
   const identity = identityOf(options);
-  const isReadOnly = onlyReads(useSession().caller);
+  const isReadOnly = useReadOnly(props.name);
   const context = {
     options,
     identity,

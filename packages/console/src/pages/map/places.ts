@@ -41,7 +41,8 @@ export interface Near {
 /** Leaves out the documents that have no location in the field. */
 export function placesOf(documents: readonly AnyDocument[], field: string, label: string): Place[] {
   const places = documents.map((document): Place => {
-    const name = member(document, label) ?? member(document, "_id") ?? null;
+    const name =
+      label.split(".").reduce<Value>(member, document) ?? member(document, "_id") ?? null;
     const isShortText =
       typeof name === "string" && name.trim() !== "" && name.length <= NAME_CHARACTERS_MAX;
     return {

@@ -6,6 +6,7 @@ import { messageOf } from "../../api/api-error.ts";
 import { type Api, path } from "../../api/api.ts";
 import { type CollectionName, collectionPath, exactAnswer } from "../../api/documents.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation } from "../../ui/dialog.tsx";
@@ -58,6 +59,8 @@ export function IndexesTab(name: CollectionName): VNode {
     setDropped(undefined);
     list.reload();
   };
+  const isReadOnly = useReadOnly(name);
+  const columns = columnsOf(setDropped).filter(({ kind }) => !isReadOnly || kind !== "actions");
   const Creation = creating === "search" ? SearchIndexDialog : IndexDialog;
   return (
     <>
@@ -67,10 +70,15 @@ export function IndexesTab(name: CollectionName): VNode {
           suggests indexes.
         </p>
         <Button icon="refresh" label="Refresh" onClick={list.reload} />
-        <Button icon="search" onClick={() => setCreating("search")}>
+        <Button icon="search" disabled={isReadOnly} onClick={() => setCreating("search")}>
           Create search index
         </Button>
-        <Button kind="primary" icon="plus" onClick={() => setCreating("ordinary")}>
+        <Button
+          kind="primary"
+          icon="plus"
+          disabled={isReadOnly}
+          onClick={() => setCreating("ordinary")}
+        >
           Create index
         </Button>
       </div>
@@ -85,7 +93,7 @@ export function IndexesTab(name: CollectionName): VNode {
               label="Indexes"
               rows={rows}
               keyOf={(row) => `${row.name} ${row.isBuilding}`}
-              columns={columnsOf(setDropped)}
+              columns={columns}
               empty={<EmptyState icon="list" title="This collection has no indexes" />}
             />
             <small>

@@ -20,23 +20,35 @@ interface ToNode {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Asks every node that holds data. @throws the first error if none answers. */
-export async function askNodes<T>(
-  api: Api,
-  signal: AbortSignal | undefined,
-  ask: (to: ToNode) => Promise<T>,
-): Promise<NodeAnswers<T>> {
-  const { nodeName, members, replicas = [] } = await api.get<Cluster>("/cluster", { signal });
-  const others = [...members.filter(({ role }) => role !== "witness"), ...replicas]
-    .map(({ name }) => name)
-    .filter((name) => name !== nodeName);
+/** The options of a call to a node that may be down. */
+export function toNode(node: string, signal: AbortSignal | undefined): ToNode {
   const limited = AbortSignal.any([
     AbortSignal.timeout(OTHER_NODE_MS),
     ...(signal ? [signal] : []),
   ]);
+  return { query: { node }, signal: limited };
+}
+
+/** Asks every node that holds data, or only the one that is named. @throws the first error if none answers. */
+export async function askNodes<T>(
+  api: Api,
+  signal: AbortSignal | undefined,
+  ask: (to: ToNode) => Promise<T>,
+  only?: string,
+): Promise<NodeAnswers<T>> {
+  if (only !== undefined) {
+    const value = await ask(toNode(only, signal)).catch((error: unknown) => {
+      throw new Error(explainFailure({ node: only, error }), { cause: error });
+    });
+    return { answers: [{ node: only, value }], failures: [] };
+  }
+  const { nodeName, members, replicas = [] } = await api.get<Cluster>("/cluster", { signal });
+  const others = [...members.filter(({ role }) => role !== "witness"), ...replicas]
+    .map(({ name }) => name)
+    .filter((name) => name !== nodeName);
   const outcomes = await Promise.allSettled([
     ask({ query: { node: undefined }, signal }),
-    ...others.map((node) => ask({ query: { node }, signal: limited })),
+    ...others.map((node) => ask(toNode(node, signal))),
   ]);
   const names = [nodeName, ...others];
   const answers = outcomes.flatMap((outcome, at) =>

@@ -6,13 +6,14 @@ import { CodeDialog } from "../../ui/code-dialog.tsx";
 import { Confirmation, FormDialog } from "../../ui/dialog.tsx";
 import { Editor } from "../../ui/editor.tsx";
 import { printValue } from "../../values/print-value.ts";
+import { ExportDialog } from "../data/export-dialog.tsx";
 import { queryAsTypeScript } from "../data/query-code.ts";
 import { type ReadPipeline, type Stage, stagesOfText } from "./stages.ts";
 
-export type DialogKind = "paste" | "copy" | "code" | "write";
+export type DialogKind = "paste" | "copy" | "code" | "export" | "write";
 
 interface PipelineDialogProps {
-  /** All kinds but `paste` need a pipeline, and `write` one that writes. */
+  /** All kinds but `paste` need a pipeline, `write` one that writes, and `export` one that does not. */
   readonly kind: DialogKind;
   readonly name: CollectionName;
   readonly read: ReadPipeline;
@@ -27,6 +28,16 @@ export function PipelineDialog(props: PipelineDialogProps): VNode {
   if (kind === "paste") return <PasteDialog {...props} />;
   if (kind === "copy")
     return <CodeDialog title="The pipeline" code={printValue([...pipeline])} onClose={onClose} />;
+  if (kind === "export")
+    return (
+      <ExportDialog
+        name={name}
+        query={{ pipeline }}
+        at={undefined}
+        selectedCount={0}
+        onClose={onClose}
+      />
+    );
   if (kind === "code" || writer === undefined) {
     const code = queryAsTypeScript(location, name, pipeline, "aggregate");
     return <CodeDialog title="The pipeline in TypeScript" code={code} onClose={onClose} />;
@@ -57,6 +68,7 @@ function PasteDialog({ onPaste, onClose }: PipelineDialogProps): VNode {
       title="Paste a pipeline"
       action="Replace the stages"
       canSubmit={text.trim() !== ""}
+      isDirty={text.trim() !== ""}
       onSubmit={async () => onPaste(stagesOfText(text))}
       onClose={onClose}
     >

@@ -66,7 +66,7 @@ export function PipelineDocuments({ name, pipeline, onStop }: ResultProps): VNod
     <>
       {(documents.length > 0 || (state === "ended" && error === undefined)) && (
         <p role="status">
-          {state !== "ended" && "The first "}
+          {(state !== "ended" || error !== undefined) && "The first "}
           {counted(documents.length, "document")}
         </p>
       )}
@@ -78,9 +78,7 @@ export function PipelineDocuments({ name, pipeline, onStop }: ResultProps): VNod
           {documents.length < DOCUMENTS_MAX ? (
             <Button onClick={() => resume.current?.()}>Show more</Button>
           ) : (
-            <p class="muted">
-              To see all results, end the pipeline with $out and open that collection.
-            </p>
+            <p class="muted">To get all results, choose Export.</p>
           )}
         </div>
       )}

@@ -59,20 +59,17 @@ function Builder(name: CollectionName): VNode {
         <Button disabled={!isUsable} onClick={() => show("plan")}>
           Explain
         </Button>
+        <Button
+          icon="download"
+          disabled={!isUsable || writer !== undefined}
+          onClick={() => setDialog("export")}
+        >
+          Export
+        </Button>
         <div class="preview-switch">
           <CheckField label="Preview each stage" value={hasPreviews} onValue={setPreviews} />
         </div>
-        <div class="row">
-          <Button icon="upload" onClick={() => setDialog("paste")}>
-            Paste
-          </Button>
-          <Button icon="copy" disabled={!isUsable} onClick={() => setDialog("copy")}>
-            Copy
-          </Button>
-          <Button disabled={!isUsable} onClick={() => setDialog("code")}>
-            Copy as TypeScript
-          </Button>
-        </div>
+        <TextButtons isUsable={isUsable} onDialog={setDialog} />
       </div>
       {result && <ResultView name={name} result={result} onClose={() => setResult(undefined)} />}
       <div class="stack" hidden={result !== undefined && result.type !== "written"}>
@@ -99,6 +96,29 @@ function Builder(name: CollectionName): VNode {
         />
       )}
     </>
+  );
+}
+
+/** The buttons that take or give the pipeline as text. */
+function TextButtons({
+  isUsable,
+  onDialog,
+}: {
+  isUsable: boolean;
+  onDialog: (kind: DialogKind) => void;
+}): VNode {
+  return (
+    <div class="row">
+      <Button icon="upload" onClick={() => onDialog("paste")}>
+        Paste
+      </Button>
+      <Button icon="copy" disabled={!isUsable} onClick={() => onDialog("copy")}>
+        Copy
+      </Button>
+      <Button disabled={!isUsable} onClick={() => onDialog("code")}>
+        Copy as TypeScript
+      </Button>
+    </div>
   );
 }
 

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";
 import { exactAnswer } from "../../api/documents.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
 import { changeQuery, hrefOf, useRoute } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation, Dialog, FormDialog } from "../../ui/dialog.tsx";
@@ -15,6 +16,7 @@ import { Page } from "../../ui/page.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
 import { Value, ValueTree } from "../../ui/value-tree.tsx";
+import { UndoAdvice } from "../data/past-bar.tsx";
 
 type Action = "Retry" | "Purge";
 
@@ -57,6 +59,8 @@ export function JobsPage({ database, queue }: { database: string; queue: string 
     },
     [state],
   );
+  const isReadOnly = useReadOnly({ database, collection: `_kvs.queue.${queue}` });
+  const offered = isReadOnly ? { ...state, actions: [] } : state;
   const [change, setChange] = useState<Change>();
   const [outcome, setOutcome] = useState<string>();
   const reload = (text?: string): void => {
@@ -91,7 +95,7 @@ export function JobsPage({ database, queue }: { database: string; queue: string 
           >
             <Loaded load={jobs}>
               {({ items }) => (
-                <Jobs state={state} jobs={items} count={counts[state.id]} onChange={setChange} />
+                <Jobs state={offered} jobs={items} count={counts[state.id]} onChange={setChange} />
               )}
             </Loaded>
           </Tabs>
@@ -210,7 +214,10 @@ function ChangeDialog({ database, queue, change, onDone, onClose }: ChangeDialog
     </FormDialog>
   ) : (
     <Confirmation {...form} {...(body.key === undefined && { typed: queue })}>
-      This removes {what} from <strong>{queue}</strong>, and cannot be undone.
+      This removes {what} from <strong>{queue}</strong>.{" "}
+      <UndoAdvice database={database}>
+        {`Until then, Past can put back jobs in the collection _kvs.queue.${queue}.`}
+      </UndoAdvice>
     </Confirmation>
   );
 }

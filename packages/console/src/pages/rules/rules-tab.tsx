@@ -1,4 +1,3 @@
-import { type DocumentValue } from "@kvs/codec";
 import type { CollectionDescription, RulesAdvice } from "@kvs/protocol";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -13,8 +12,11 @@ import {
 import { useAction } from "../../api/use-action.ts";
 import { useFields } from "../../api/use-fields.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
+import { removeDefinition, saveDraft, useKeptDraft } from "../../app/kept-draft.ts";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation } from "../../ui/dialog.tsx";
+import { DraftConflict } from "../../ui/draft-conflict.tsx";
 import { Loaded } from "../../ui/loaded.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { Section } from "../../ui/page.tsx";
@@ -33,7 +35,7 @@ export function RulesTab(name: CollectionName): VNode {
     <Loaded load={load}>
       {(stored) => (
         <>
-          <RulesForm key={stored.text} name={name} stored={stored} onChange={load.reload} />
+          <RulesForm name={name} stored={stored} onChange={load.refresh} />
           {stored.text !== undefined && <Advice name={name} text={stored.text} />}
         </>
       )}
@@ -44,6 +46,7 @@ export function RulesTab(name: CollectionName): VNode {
 interface StoredRules {
   /** Absent if there are none. */
   readonly text?: string;
+  readonly tag?: string | undefined;
   readonly isDeclared: boolean;
 }
 
@@ -58,8 +61,11 @@ async function loadRules(
     const isDeclared = declared?.hasRules === true;
     if (rules === undefined) return { isDeclared };
     // The description does not keep the types of numbers.
-    const exact = await api.get<DocumentValue>(`${path}/rules`, { ...exactAnswer(), signal });
-    return { text: printValue(exact), isDeclared };
+    const { value, tag } = await api.call("GET", `${path}/rules`, {
+      ...exactAnswer(),
+      signal,
+    });
+    return { text: printValue(value), tag, isDeclared };
   } catch (error) {
     if (isApiError(error, "HTTP_NOT_FOUND")) return { isDeclared: false };
     throw error;
@@ -69,24 +75,26 @@ async function loadRules(
 interface FormProps {
   readonly name: CollectionName;
   readonly stored: StoredRules;
-  readonly onChange: () => void;
+  /** Resolves when the stored rules have been loaded again. */
+  readonly onChange: () => Promise<void>;
 }
 
 function RulesForm({ name, stored, onChange }: FormProps): VNode {
   const path = `${collectionPath(name)}/rules`;
-  const [text, setText] = useState(stored.text ?? EXAMPLE);
-  const [isRemoving, setRemoving] = useState(false);
+  const draft = useKeptDraft(path, `the rules of ${name.collection}`, {
+    value: stored.text ?? EXAMPLE,
+    tag: stored.tag,
+  });
+  const text = draft.value;
+  const isReadOnly = useReadOnly(name);
+  /** The rules that the user is asked about. */
+  const [removed, setRemoved] = useState<StoredRules>();
   const fields = useFields(name, true);
   const save = useAction(async (api, typed: string) => {
-    const rules = readValue(typed);
-    // A tab that was left open must not put back rules that have been narrowed since.
-    if ((await loadRules(api, name)).text !== stored.text)
-      throw new Error(
-        "the stored rules have changed since you loaded them; copy your text, and reload the page",
-      );
-    await api.put(path, { body: exactBody(rules) });
-    setText(printValue(rules));
-    onChange();
+    draft.change(typed);
+    await saveDraft(draft, onChange, (headers) =>
+      api.put(path, { body: exactBody(readValue(typed)), headers }),
+    );
   });
   return (
     <div class="stack">
@@ -96,7 +104,7 @@ function RulesForm({ name, stored, onChange }: FormProps): VNode {
         value={text}
         fields={fields}
         operators={FILTER_OPERATORS}
-        onValue={setText}
+        onValue={draft.change}
         onSubmit={save.run}
       />
       <small>
@@ -106,26 +114,28 @@ function RulesForm({ name, stored, onChange }: FormProps): VNode {
         inserts can set only if their rule tests them, and <code>let</code> looks up values in other
         collections.
       </small>
+      <DraftConflict noun="rules" draft={draft} storedText={stored.text ?? ""} />
       <ErrorNotice error={save.error} />
       <div class="row">
         <Button
           kind="primary"
           isBusy={save.isBusy}
-          disabled={stored.isDeclared}
+          disabled={stored.isDeclared || isReadOnly}
           onClick={() => save.run(text)}
         >
           Save rules
         </Button>
-        {stored.text !== undefined && (
-          <Button onClick={() => setRemoving(true)}>Remove rules</Button>
+        {draft.isEdited && <Button onClick={draft.discard}>Discard changes</Button>}
+        {stored.text !== undefined && !isReadOnly && (
+          <Button onClick={() => setRemoved(stored)}>Remove rules</Button>
         )}
       </div>
-      {isRemoving && (
+      {removed && (
         <Confirmation
           title="Remove the rules"
           action="Remove"
-          onSubmit={(api) => api.delete(path).then(onChange)}
-          onClose={() => setRemoving(false)}
+          onSubmit={(api) => removeDefinition(api, path, removed.tag, onChange).then(draft.discard)}
+          onClose={() => setRemoved(undefined)}
         >
           Ruled callers, such as web pages, will lose all access to {name.collection}.
         </Confirmation>

@@ -8,8 +8,10 @@ import {
   exactAnswer,
   exactBody,
 } from "../../api/documents.ts";
+import { useApi } from "../../api/session.ts";
 import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { hasKeptDraft } from "../../app/kept-draft.ts";
 import { changeQuery, useRoute } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
@@ -31,8 +33,13 @@ export function ViewAsTab(name: CollectionName): VNode {
   const [round, setRound] = useState(0);
   const load = useLoad(async () => readObject(text), [text, round]);
   const show = (as: string): void => (as === text ? setRound(round + 1) : changeQuery({ as }));
+  const hasDraft = hasKeptDraft(useApi(), `${collectionPath(name)}/rules`);
   return (
     <>
+      <Notice kind={hasDraft ? "warning" : "info"}>
+        This tab applies the saved rules.
+        {hasDraft && " Your changes on the Rules tab are kept, but not saved yet."}
+      </Notice>
       <ValueBar label="Claims" example='{sub: "ada"}' action="View" value={text} onSubmit={show} />
       {text === "" ? (
         <EmptyState icon="search" title="See what a user sees">
@@ -106,9 +113,14 @@ function Verdicts({ name, claims, id }: ViewProps & { readonly id: DocumentValue
     <Loaded load={load}>
       {(explanation) => (
         <>
+          {!explanation.exists && (
+            <Notice>
+              No document has this id. Whether the user may insert one depends on its fields.
+            </Notice>
+          )}
           {verdictsOf(explanation).map(([use, { isAllowed, reason }]) => (
             <Notice key={use} kind={isAllowed ? "success" : "warning"}>
-              {isAllowed ? `The user may ${use} it.` : `The user may not ${use} it: ${reason}.`}
+              {isAllowed ? `The user may ${use}.` : `The user may not ${use}: ${reason}.`}
             </Notice>
           ))}
           {explanation.variables.length > 0 && (
@@ -130,10 +142,14 @@ function Verdicts({ name, claims, id }: ViewProps & { readonly id: DocumentValue
 
 /** The verdicts on single operations replace the one on `write`, if the rules have any. */
 function verdictsOf(explanation: RulesExplanation): [string, RuleVerdict][] {
+  if (!explanation.exists) return [];
   const writes = explanation.update
     ? (["insert", "update", "delete"] as const)
     : ["write" as const];
-  return (["read", ...writes] as const).map((use) => [use, explanation[use]!]);
+  return (["read", ...writes] as const).map((use) => [
+    use === "insert" ? "insert a document like it" : `${use} it`,
+    explanation[use]!,
+  ]);
 }
 
 interface ValueBarProps {

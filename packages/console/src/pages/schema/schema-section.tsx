@@ -1,13 +1,13 @@
 import { type VNode } from "preact";
-import { useLayoutEffect, useState } from "preact/hooks";
-import { isApiError } from "../../api/api-error.ts";
-import { type Api } from "../../api/api.ts";
+import { useState } from "preact/hooks";
 import { type CollectionName, collectionPath } from "../../api/documents.ts";
-import { useApi } from "../../api/session.ts";
 import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
+import { useReadOnly } from "../../api/use-read-only.ts";
+import { removeDefinition, saveDraft, useKeptDraft } from "../../app/kept-draft.ts";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation } from "../../ui/dialog.tsx";
+import { DraftConflict } from "../../ui/draft-conflict.tsx";
 import { SelectField } from "../../ui/field.tsx";
 import { formatCount } from "../../ui/format.ts";
 import { Loaded } from "../../ui/loaded.tsx";
@@ -22,9 +22,7 @@ import {
   type StoredSchema,
   checkSchema,
   hrefOfMatches,
-  isSameSchema,
   loadSchema,
-  requireUnchanged,
   saveSchema,
 } from "./stored-schema.ts";
 
@@ -55,7 +53,7 @@ export function SchemaSection({ name, summary }: SectionProps): VNode {
         {(stored) => (
           <>
             {stored.declared === undefined ? (
-              <SchemaForm name={name} summary={summary} stored={stored} onChange={load.reload} />
+              <SchemaForm name={name} summary={summary} stored={stored} onChange={load.refresh} />
             ) : (
               <DeclaredSchema name={name} stored={stored} />
             )}
@@ -74,30 +72,36 @@ export function SchemaSection({ name, summary }: SectionProps): VNode {
 
 interface FormProps extends SectionProps {
   readonly stored: StoredSchema;
-  readonly onChange: () => void;
+  /** Resolves when the stored schema has been loaded again. */
+  readonly onChange: () => Promise<void>;
 }
 
 function SchemaForm(props: FormProps): VNode {
   const { name, summary, stored, onChange } = props;
-  const [draft, change] = useDraft(name, stored);
+  const { text: storedText, validationLevel, validationAction, tag } = stored;
+  const kept = useKeptDraft<SchemaDraft>(
+    `${collectionPath(name)}/schema`,
+    `the schema of ${name.collection}`,
+    {
+      value: { text: storedText, validationLevel, validationAction },
+      tag,
+    },
+  );
+  const draft = kept.value;
+  const change = (changes: Partial<SchemaDraft>): void => kept.change({ ...draft, ...changes });
+  const isReadOnly = useReadOnly(name);
   const [report, setReport] = useState<Report>();
   const send = useAction(async (api, action: "check" | "save", text: string) => {
     setReport(undefined);
     if (action === "check") return setReport(await checkSchema(api, name, text));
-    await requireUnchanged(api, name, stored);
-    try {
-      setReport(await saveSchema(api, name, { ...draft, text }));
-    } catch (error) {
-      // The schema is set before the documents are checked, and that check may time out.
-      if (isApiError(error) && error.outcome === "applied") onChange();
-      throw error;
-    }
-    return onChange();
+    return saveDraft(kept, onChange, (headers) =>
+      saveSchema(api, name, { ...draft, text }, headers).then(setReport),
+    );
   });
   const isEmpty = draft.text.trim() === "";
   return (
     <>
-      <Notice>{stateOf(stored, draft)}</Notice>
+      <Notice>{stateOf(stored, kept.isEdited)}</Notice>
       <ValueEditor
         label="Schema"
         placeholder='such as {required: ["name"]}'
@@ -107,8 +111,13 @@ function SchemaForm(props: FormProps): VNode {
         onSubmit={(text) => send.run("check", text)}
       />
       <Enforcement draft={draft} onChange={change} />
+      <DraftConflict noun="schema" draft={kept} storedText={storedText} />
       <div class="row">
-        <Button kind="primary" disabled={isEmpty} onClick={() => send.run("save", draft.text)}>
+        <Button
+          kind="primary"
+          disabled={isEmpty || isReadOnly}
+          onClick={() => send.run("save", draft.text)}
+        >
           Save schema
         </Button>
         <Button
@@ -118,7 +127,8 @@ function SchemaForm(props: FormProps): VNode {
         >
           Check documents
         </Button>
-        {stored.text !== "" && <Removal {...props} />}
+        {kept.isEdited && <Button onClick={kept.discard}>Discard changes</Button>}
+        {storedText !== "" && !isReadOnly && <Removal {...props} onRemoved={kept.discard} />}
         {isEmpty && summary !== undefined && (
           <Button onClick={() => change({ text: printValue(draftSchema(summary)) })}>
             Draft from the fields
@@ -131,30 +141,8 @@ function SchemaForm(props: FormProps): VNode {
   );
 }
 
-/** The last edit of each login. It outlives the tab, so that a user can look at an invalid document and come back. */
-const EDITS = new WeakMap<Api, { path: string; base: SchemaDraft; draft: SchemaDraft }>();
-
-/** The edited schema. It starts over when the stored one is loaded again. */
-function useDraft(
-  name: CollectionName,
-  stored: SchemaDraft,
-): [SchemaDraft, (changes: Partial<SchemaDraft>) => void] {
-  const [api, path] = [useApi(), collectionPath(name)];
-  const restored = (): SchemaDraft => {
-    const edit = EDITS.get(api);
-    return edit?.path === path && isSameSchema(edit.base, stored) ? edit.draft : stored;
-  };
-  const [draft, setDraft] = useState(restored);
-  const [first] = useState(stored);
-  useLayoutEffect(() => {
-    if (stored !== first) setDraft(stored);
-  }, [stored]);
-  useLayoutEffect(() => void EDITS.set(api, { path, base: stored, draft }), [draft]);
-  return [draft, (changes) => setDraft((old) => ({ ...old, ...changes }))];
-}
-
-function stateOf(stored: StoredSchema, draft: SchemaDraft): string {
-  if (!isSameSchema(stored, draft)) return "Your changes are not saved.";
+function stateOf(stored: StoredSchema, isEdited: boolean): string {
+  if (isEdited) return "Your changes are not saved.";
   if (stored.text === "") return "This collection has no schema.";
   return "This schema is in force. It is replaced if an application opens the collection with a different schema.";
 }
@@ -185,21 +173,27 @@ function Enforcement(props: {
   );
 }
 
-function Removal({ name, stored, onChange }: FormProps): VNode {
-  const [isAsking, setAsking] = useState(false);
+function Removal({
+  name,
+  stored,
+  onChange,
+  onRemoved,
+}: FormProps & { onRemoved: () => void }): VNode {
+  /** The schema that the user is asked about. */
+  const [removed, setRemoved] = useState<StoredSchema>();
   return (
     <>
-      <Button onClick={() => setAsking(true)}>Remove schema</Button>
-      {isAsking && (
+      <Button onClick={() => setRemoved(stored)}>Remove schema</Button>
+      {removed && (
         <Confirmation
           title="Remove the schema"
           action="Remove"
-          onClose={() => setAsking(false)}
-          onSubmit={async (api) => {
-            await requireUnchanged(api, name, stored);
-            await api.delete(`${collectionPath(name)}/schema`);
-            onChange();
-          }}
+          onClose={() => setRemoved(undefined)}
+          onSubmit={(api) =>
+            removeDefinition(api, `${collectionPath(name)}/schema`, removed.tag, onChange).then(
+              onRemoved,
+            )
+          }
         >
           Writes to {name.collection} will no longer be checked against the schema. Existing
           documents are not changed.

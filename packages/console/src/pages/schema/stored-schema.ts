@@ -25,6 +25,7 @@ export interface SchemaDraft extends Required<ValidationOptions> {
 }
 
 export interface StoredSchema extends SchemaDraft {
+  readonly tag: string | undefined;
   readonly declared: Declaration | undefined;
   readonly validator: string | undefined;
 }
@@ -36,51 +37,41 @@ export async function loadSchema(
   name: CollectionName,
   signal?: AbortSignal,
 ): Promise<StoredSchema> {
-  const get = <T>(to: string): Promise<Partial<T>> =>
+  const get = <T>(to: string): Promise<{ value: Partial<T>; tag?: string | undefined }> =>
     api
-      .get(collectionPath(name) + to, { signal, read: (text) => fromJson(text) as Partial<T> })
+      .call("GET", collectionPath(name) + to, {
+        signal,
+        read: (text) => fromJson(text) as Partial<T>,
+      })
       .catch((error: unknown) => {
-        if (isApiError(error, "HTTP_NOT_FOUND")) return {};
+        if (isApiError(error, "HTTP_NOT_FOUND")) return { value: {} };
         throw error;
       });
-  const [{ declared, options }, rules] = await Promise.all([
+  const [description, { value: rules, tag }] = await Promise.all([
     get<CollectionDescription>(""),
     get<SchemaRules>("/schema"),
   ]);
+  const { declared, options } = description.value;
   const { schema, validationLevel = "strict", validationAction = "error" } = rules;
   return {
     text: schema === undefined ? "" : printValue(schema as DocumentValue),
     validationLevel,
     validationAction,
+    tag,
     declared,
     validator: options?.validator && printValue(options.validator as DocumentValue),
   };
 }
 
-export function isSameSchema(one: SchemaDraft, other: SchemaDraft): boolean {
-  return (
-    one.text === other.text &&
-    one.validationLevel === other.validationLevel &&
-    one.validationAction === other.validationAction
-  );
-}
-
-/** A tab that was left open must not replace or remove a schema that its user has never seen. */
-export async function requireUnchanged(
+export function saveSchema(
   api: Api,
   name: CollectionName,
-  seen: SchemaDraft,
-): Promise<void> {
-  if (!isSameSchema(await loadSchema(api, name), seen))
-    throw new Error(
-      "the stored schema has changed since you loaded it; copy your text, and reload the page",
-    );
-}
-
-export function saveSchema(api: Api, name: CollectionName, draft: SchemaDraft): Promise<Report> {
+  draft: SchemaDraft,
+  headers: Record<string, string>,
+): Promise<Report> {
   const { text, validationLevel, validationAction } = draft;
   const body = exactBody({ schema: readValue(text), validationLevel, validationAction });
-  return api.put(`${collectionPath(name)}/schema`, { ...exactAnswer<Report>(), body });
+  return api.put(`${collectionPath(name)}/schema`, { ...exactAnswer<Report>(), body, headers });
 }
 
 export function checkSchema(api: Api, name: CollectionName, text: string): Promise<Report> {

@@ -9,7 +9,7 @@ import { changeQuery, useRoute } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
 import { SelectField } from "../../ui/field.tsx";
-import { formatDuration, formatTime } from "../../ui/format.ts";
+import { formatDuration, formatUtc } from "../../ui/format.ts";
 import { Loaded, Loading } from "../../ui/loaded.tsx";
 import { Notice } from "../../ui/notice.tsx";
 import { NUMBER_TYPES } from "../../values/numbers.ts";
@@ -139,8 +139,9 @@ function Result({ title, data }: { title: string; data: Lines | null }): VNode {
     <>
       <SeriesChart title={title} data={data} onZoom={showRange} />
       <small>
-        From {formatTime(data.fromMs)} to {formatTime(data.toMs)}, in intervals of{" "}
-        {formatDuration(data.intervalMs)}. Drag across the chart to zoom in.
+        From {formatUtc(data.fromMs)} to {formatUtc(data.toMs)} UTC, in intervals of{" "}
+        {formatDuration(data.intervalMs)}. Each value covers all points of its interval, so the
+        newest one may still change. Drag across the chart to zoom in.
       </small>
       {data.hasMoreSeries && (
         <Notice>

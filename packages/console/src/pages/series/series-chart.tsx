@@ -1,8 +1,8 @@
 import { type HTMLAttributes, type RefObject, type VNode } from "preact";
 import { useState } from "preact/hooks";
-import type UPlot from "uplot";
+import UPlot from "uplot";
 import { useTheme } from "../../app/theme.ts";
-import { formatTime } from "../../ui/format.ts";
+import { formatUtc } from "../../ui/format.ts";
 import { axisOf, colourOf, usePlot } from "../../ui/plot.ts";
 import { type Lines, type Range } from "./series-lines.ts";
 
@@ -31,6 +31,7 @@ export function SeriesChart({ title, data, onZoom }: SeriesChartProps): VNode {
     const options: Omit<UPlot.Options, "width"> = {
       height: HEIGHT,
       padding: [8, 36, 0, 0],
+      tzDate: (seconds) => UPlot.tzDate(new Date(1000 * seconds), "Etc/UTC"),
       legend: { show: false },
       cursor: { y: false, drag: { x: true, y: false, setScale: false, dist: 5 } },
       series: [{}, ...series],
@@ -60,7 +61,7 @@ export function SeriesChart({ title, data, onZoom }: SeriesChartProps): VNode {
     <section class="card cluster-chart series-chart" aria-label="Chart">
       <div class="cluster-chart-head">
         <h2>{title}</h2>
-        <small>{atMs === undefined ? "last values" : formatTime(atMs)}</small>
+        <small>{atMs === undefined ? "last values" : `${formatUtc(atMs)} UTC`}</small>
       </div>
       <div ref={parent} class="cluster-plot" tabIndex={0} {...sliderOf(timesMs, cursor, drawn)} />
       <Legend lines={lines} cursor={cursor} />
@@ -99,7 +100,7 @@ function sliderOf(
     "aria-label": "Time of the shown values",
     "aria-valuemax": last,
     "aria-valuenow": at,
-    "aria-valuetext": formatTime(timesMs[at]!),
+    "aria-valuetext": formatUtc(timesMs[at]!),
     onKeyDown(event) {
       const to = {
         ArrowLeft: at - 1,
@@ -127,7 +128,7 @@ function selectedRange(plot: UPlot): Range {
 /** Days, or times of day with the day below wherever it changes. */
 function timeLabels(_plot: UPlot, ticks: number[]): string[] {
   const stepSeconds = (ticks[1] ?? 0) - (ticks[0] ?? 0);
-  const parts = ticks.map((seconds) => formatTime(1000 * seconds).split(" "));
+  const parts = ticks.map((seconds) => formatUtc(1000 * seconds).split(" "));
   return parts.map(([day = "", clock = ""], at) => {
     if (stepSeconds >= DAY_SECONDS) return day;
     const time = stepSeconds < 60 ? clock : clock.slice(0, 5);

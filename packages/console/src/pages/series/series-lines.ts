@@ -11,6 +11,8 @@ export const LINES_MAX = 7;
 const INTERVALS_MAX = 400;
 const NAME_CHARACTERS_MAX = 60;
 const DAY_SECONDS = 86_400;
+/** `$dateTrunc` counts its intervals from this time. */
+const ORIGIN_MS = Date.UTC(2000, 0, 1);
 const INTERVALS_SECONDS = [1, 5, 10, 30, 60, 300, 600, 1800, 3600, 10_800, 21_600, 43_200];
 
 export interface Range {
@@ -45,8 +47,10 @@ export async function loadLines(
   const { name, series, filter, field, accumulator } = question;
   const range = await rangeOf(api, question, signal);
   if (range === undefined) return null;
+  const binSize = intervalSecondsOf(range);
+  const whole = wholeIntervals(range, 1000 * binSize);
   const within = {
-    [series.timeField]: { $gte: new Date(range.fromMs), $lte: new Date(range.toMs) },
+    [series.timeField]: { $gte: new Date(whole.fromMs), $lt: new Date(whole.toMs) },
   };
   const points = [
     { $match: { $and: [within, filter] } },
@@ -63,7 +67,6 @@ export async function loadLines(
     { $limit: LINES_MAX + 1 },
   );
   const metas = found.slice(0, LINES_MAX).map((group) => memberOf(group, "_id")!);
-  const binSize = intervalSecondsOf(range);
   const at = { $dateTrunc: { date: `$${series.timeField}`, unit: "second", binSize } };
   const groups = await run(
     { $match: { $expr: { $in: [meta, { $literal: metas }] } } },
@@ -107,6 +110,13 @@ export function movedRange({ fromMs, toMs }: Range, factor: number, shift: numbe
   const middleMs = (fromMs + toMs) / 2 + shift * lengthMs;
   const halfMs = (factor * lengthMs) / 2;
   return { fromMs: Math.round(middleMs - halfMs), toMs: Math.round(middleMs + halfMs) };
+}
+
+/** Widens a range to the intervals that it touches, so that no value covers only a part of its interval. `toMs` is then exclusive. */
+export function wholeIntervals({ fromMs, toMs }: Range, intervalMs: number): Range {
+  const startOf = (ms: number): number =>
+    ORIGIN_MS + intervalMs * Math.floor((ms - ORIGIN_MS) / intervalMs);
+  return { fromMs: startOf(fromMs), toMs: startOf(toMs) + intervalMs };
 }
 
 /** A range also touches an interval at its beginning that it does not fill. */
