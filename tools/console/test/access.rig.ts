@@ -113,6 +113,45 @@ test("an administrator manages roles, users and keys, and the audit log shows it
   expect(await page.content()).not.toContain(ANN.password);
 });
 
+test("a page that was left open does not undo the changes of another administrator", async () => {
+  const server = await startServer({ hasLogin: true });
+  const [read, write] = [{ access: "read" }, { access: "write" }];
+  const grantsOf = async (role: string): Promise<unknown> =>
+    (await server.call<{ name: string; grants: object[] }[]>("GET /roles")).find(
+      ({ name }) => name === role,
+    )!.grants;
+  await server.call("PUT /roles/clerk", { grants: [read, write] });
+  await server.call("PUT /users/a:b", { password: ANN.password, roles: ["admin"] });
+  const page = await openConsole(`${server.origin}/#/roles`, { as: { ...ANN, user: "a:b" } });
+  const seeAlert = (text: string): Promise<void> =>
+    page.getByRole("alert").getByText(text).waitFor();
+
+  await press(page, "Edit clerk");
+  await server.call("PUT /roles/clerk", { grants: [read] });
+  await page.getByLabel("Database").first().fill("shop");
+  await press(page, "Save");
+  await seeAlert("someone else has changed or deleted clerk");
+  await checkLook(page, "shell-role-conflict");
+  await press(page, "Cancel");
+  await press(page, "New role");
+  await server.call("PUT /roles/guest", { grants: [write] });
+  await page.getByLabel("Name").fill("guest");
+  await page.getByLabel("Collection").fill("orders ");
+  await press(page, "Create");
+  await seeAlert("The role guest already exists");
+  await page.getByLabel("Name").fill("visitor");
+  await submit(page, "Create");
+  expect([await grantsOf("clerk"), await grantsOf("guest")]).toEqual([[read], [write]]);
+  expect(await grantsOf("visitor")).toEqual([{ ...read, collection: "orders" }]);
+
+  await page.getByRole("link", { name: "Users" }).click();
+  await press(page, "Edit root");
+  await server.call("PATCH /users/root", { limits: { connections: 50 } });
+  await page.getByLabel("Disabled").check();
+  await press(page, "Save");
+  await seeAlert("someone else has changed or deleted root");
+});
+
 test("a role with few rights is told what it lacks, and can change its own password", async () => {
   const server = await startServer({ hasLogin: true, hasAudit: true });
   await server.call("PUT /users/ann", { password: ANN.password, roles: ["read@shop"] });

@@ -8,7 +8,7 @@ import { type Credentials } from "./servers.ts";
 
 const WIDE = { width: 1440, height: 900 };
 const NARROW = { width: 375, height: 740 };
-const PICTURE_SIZES = { wide: { width: 1360, height: 900 }, narrow: { width: 390, height: 844 } };
+const PICTURE_SIZES = { wide: { width: 1280, height: 900 }, narrow: { width: 390, height: 844 } };
 /** Tests assert no times. This only ends a wait for what never comes. */
 const WAIT_MS = Number(process.env["BROWSER_WAIT_MS"] ?? 120_000);
 /** Chromium asks no other host. `kvs.test` is a name for this machine that is not `localhost`. */
@@ -67,6 +67,20 @@ export async function openConsole(url: string, options: OpenOptions = {}): Promi
     await page.getByRole("navigation", { name: "Pages" }).waitFor();
   }
   return page;
+}
+
+/** Does something that makes the console ask about unsaved work, and answers. @returns The question. */
+export async function answerWhenAsked(
+  page: Page,
+  answer: "leave" | "stay",
+  act: () => Promise<unknown>,
+): Promise<string> {
+  const answered = page.waitForEvent("dialog").then(async (dialog) => {
+    await (answer === "leave" ? dialog.accept() : dialog.dismiss());
+    return dialog.message();
+  });
+  const [question] = await Promise.all([answered, act()]);
+  return question;
 }
 
 /** Fills in and submits the form of the login. */

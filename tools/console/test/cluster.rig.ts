@@ -2,7 +2,14 @@ import { join } from "node:path";
 import { type Locator, type Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { checkLook, openConsole } from "./browser.ts";
-import { ADMIN, type TestServer, startCluster, startServer, temporaryFolder } from "./servers.ts";
+import {
+  ADMIN,
+  type TestServer,
+  runKvsctl,
+  startCluster,
+  startServer,
+  temporaryFolder,
+} from "./servers.ts";
 
 /** The tests expect pages to name the leader that they found at the start, so it must stay while a browser takes the CPU. */
 const CALM = ["--election-timeout", "6s"];
@@ -209,13 +216,26 @@ test("the page of backups shows the window, and the command for a time in it", a
   await page.getByLabel("Restore to").fill("2001-02-03 04:05");
   await page.getByText("This time cannot be restored").waitFor();
   await page.getByLabel("Restore to").fill("2101-02-03 13:05");
+  await page.getByText("This time is in the future").waitFor();
+  const secondMs = 1000 * Math.floor(Date.now() / 1000);
+  const inTokyo = new Date(secondMs + 9 * 3_600_000).toISOString().slice(0, 19);
+  await page.getByLabel("Restore to").fill(inTokyo);
 
-  await page
-    .getByText(/^kvsctl backup restore --from \S*backups --at 2101-02-03T04:05:00Z/)
-    .waitFor();
+  await page.getByText(`backups --at ${new Date(secondMs).toISOString().slice(0, 19)}Z`).waitFor();
   await page.getByRole("slider").press("Home");
   await page.getByText(/--at 20\d\d-/).waitFor();
+
+  await page.getByRole("button", { name: "Take a full backup" }).click();
+  await page.getByText(/The full backup of .* was completed/).waitFor();
+  await page.getByRole("table", { name: "Full backups" }).getByRole("row").nth(2).waitFor();
   await checkLook(page, "cluster-backups");
+  await page.getByText("never", { exact: true }).waitFor();
+  await runKvsctl(temporaryFolder(), ["backup", "verify", "--from", target]);
+  await page.getByText("never", { exact: true }).waitFor({ state: "detached" });
+  await server.process.stop("SIGKILL");
+  await page.getByText("unknown", { exact: true }).waitFor();
+  expect(await page.getByText("up to date").count()).toBe(0);
+  await checkLook(page, "cluster-backups-down");
 });
 
 test("a user without the rights of a monitor sees the nodes, and is told which rights are missing", async () => {

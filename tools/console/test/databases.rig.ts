@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkLook, openConsole } from "./browser.ts";
+import { checkLook, logIn, openConsole } from "./browser.ts";
 import { button, field, openRow, orders, seeCount, write } from "./data-controls.ts";
 import { startServer } from "./servers.ts";
 
@@ -22,6 +22,7 @@ test("databases and collections are created, counted and dropped", async () => {
   await page.getByRole("row", { name: /orders 1,234/ }).waitFor();
   await checkLook(page, "data-collections");
   await button(page, "Drop customers").click();
+  await dialog.getByText("History is off, so only a backup can undo this").waitFor();
   await dialog.getByRole("textbox").fill("customers");
   await button(dialog, "Drop").click();
   await page.getByRole("link", { name: "customers" }).waitFor({ state: "detached" });
@@ -95,6 +96,41 @@ test("keys are browsed by prefix, created, edited at their version and deleted",
   expect(await kv.get(["cart", 8])).toBeUndefined();
 });
 
+test("the expiry of a key is shown, survives an edit, and changes only to a valid duration", async () => {
+  const server = await startServer();
+  const { kv } = await server.connect("shop");
+  await kv.put("session", 1, { ttlMs: 86_400_000 });
+  const expiryOf = async (): Promise<unknown> => (await kv.getEntry("session"))!.expiresAtMs;
+  const expiresAtMs = await expiryOf();
+  const page = await openConsole(`${server.origin}/#/data/shop?tab=keys`);
+  const dialog = page.getByRole("dialog");
+  const save = async (review: string): Promise<void> => {
+    await button(dialog, "Review changes").click();
+    await dialog.getByText(review).waitFor();
+    await button(dialog, "Save").click();
+    await dialog.waitFor({ state: "detached" });
+  };
+
+  await button(page, "session").click();
+  await dialog.getByText(/This key expires at 20\d\d-/).waitFor();
+  await button(dialog, "Edit").click();
+  await write(field(dialog, "Value"), "2");
+  await save("The key will still expire at");
+  expect(expiresAtMs).toBeGreaterThan(0);
+  expect([await kv.get("session"), await expiryOf()]).toEqual([2, expiresAtMs]);
+
+  await button(page, "session").click();
+  await button(dialog, "Edit").click();
+  await dialog.getByLabel("Expires").selectOption("After a time");
+  await field(dialog, "Time to live").fill("10-");
+  await button(dialog, "Review changes").click();
+  await dialog.getByRole("alert").getByText("must be a positive number of seconds").waitFor();
+  await checkLook(page, "data-key-expiry");
+  await dialog.getByLabel("Expires").selectOption("Never");
+  await save("is removed, so the key will never expire");
+  expect(await expiryOf()).toBeFalsy();
+});
+
 test("changes appear live, and none is missed or doubled by a pause or a restart", async () => {
   let server = await startServer();
   await server.call("PUT /changeRetention", { mode: "on" });
@@ -122,18 +158,39 @@ test("changes appear live, and none is missed or doubled by a pause or a restart
   expect(await page.getByRole("row").count()).toBe(201);
 });
 
-test("a reader with a custom role sees the documents, and is told which right a write lacks", async () => {
+test("a reader with a custom role is offered no writes, and a ruled user is told why there is no list", async () => {
   const server = await startServer({ hasLogin: true });
-  const reader = { user: "ada", password: "another long password" };
-  await server.call("POST /databases/shop/collections/people/documents", { name: "Grace" });
+  const password = "another long password";
+  const db = await server.connect("shop");
+  await db.collection("people").insertMany([{ name: "Grace", owner: "rue" }, { name: "Ada" }]);
+  await db.collection("people").setRules({ read: { owner: "$$user.sub" } });
+  await db.kv.put("theme", "dark");
   await server.call("PUT /roles/viewer", { grants: [{ access: "read", database: "shop" }] });
-  await server.call("PUT /users/ada", { password: reader.password, roles: ["viewer"] });
-  const page = await openConsole(`${server.origin}/#/data/shop/people`, { as: reader });
-  const dialog = page.getByRole("dialog");
+  await server.call("PUT /users/ada", { password, roles: ["viewer"] });
+  await server.call("PUT /users/rue", { password, roles: ["ruled@shop"] });
+  const page = await openConsole(`${server.origin}/#/data/shop/people`, {
+    as: { user: "ada", password },
+  });
+  const writes = page.getByRole("button", { name: /^(?:Edit|Delete|Update|Insert|New|Drop)/ });
+  const seeNoWrites = (): Promise<void> => expect.poll(() => writes.count()).toBe(0);
 
+  await page.getByText("read-only").waitFor();
   await openRow(page, "Grace");
-  await button(dialog, "Delete").click();
-  await button(dialog, "Delete the document").click();
+  await page.getByRole("dialog").getByText("Version 1").waitFor();
+  await seeNoWrites();
+  await page.goto(`${server.origin}/#/data/shop`);
+  await page.getByRole("row", { name: /people 2/ }).waitFor();
+  await seeNoWrites();
+  await page.getByRole("tab", { name: "Keys" }).click();
+  await button(page, "theme").click();
+  await page.getByText("This key never expires").waitFor();
+  await seeNoWrites();
 
-  await dialog.getByRole("alert").getByText("FORBIDDEN").waitFor();
+  await page.goto(`${server.origin}/#/data`);
+  await button(page, "Log out").click();
+  await logIn(page, { user: "rue", password });
+  await page.getByText("Your roles do not allow listing databases").waitFor();
+  await checkLook(page, "data-ruled");
+  await page.goto(`${server.origin}/#/data/shop/people`);
+  await seeCount(page, "1 document");
 });

@@ -2,12 +2,9 @@ import { open } from "@kvs/query";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import { checkLook, openConsole } from "./browser.ts";
-import { temporaryFolder } from "./servers.ts";
-
-const KVSCTL = fileURLToPath(new URL("../bin/kvsctl.js", import.meta.resolve("@kvs/kvsctl-app")));
+import { KVSCTL, temporaryFolder } from "./servers.ts";
 
 test("the link of kvsctl console opens every page for a program's folder, in one tab", async () => {
   const folder = temporaryFolder();

@@ -80,14 +80,14 @@ test("a chart draws a line for each series, with the values under the cursor", a
   );
   await db.collection("heat").insertMany(points.flat());
   const page = await openConsole(`${server.origin}/#/data/plant/heat`, {
-    context: { timezoneId: "UTC" },
+    context: { timezoneId: "Asia/Kolkata" },
   });
   const chart = page.getByRole("region", { name: "Chart" });
   const legend = (): Promise<string[]> => chart.locator("dt, dd").allTextContents();
 
   await page.getByRole("tab", { name: "Chart" }).click();
   await page
-    .getByText("From 2026-03-01 23:55:00 to 2026-03-02 23:55:00, in intervals of 5 min")
+    .getByText("From 2026-03-01 23:55:00 to 2026-03-02 23:55:00 UTC, in intervals of 5 min")
     .waitFor();
   expect(await chart.locator("dt").allTextContents()).toEqual([MARKUP, "cellar", "hall"]);
   await checkLook(page, "kinds-chart");
@@ -103,6 +103,14 @@ test("a chart draws a line for each series, with the values under the cursor", a
   await page.mouse.move(x + width / 20, y + 50, { steps: 3 });
   await page.mouse.up();
   await page.getByText("in intervals of 30 s").waitFor();
+
+  // The range begins after the first of the two points of its first interval, the steps 2 and 3.
+  const time = `${START_MS + 700_000}_${START_MS + 2 * 86_400_000}`;
+  await page.goto(`${page.url().replace(/time=[^&]*/, `time=${time}`)}&value=sum`);
+  await chart.getByText("Sum of step").waitFor();
+  await page.getByRole("slider").press("Home");
+  await expect.poll(legend).toEqual(["hall", "5"]);
+  await chart.getByText("2026-03-01 00:10:00 UTC").waitFor();
 });
 
 test("a geospatial index is created, and the filter finds the nearest places", async () => {

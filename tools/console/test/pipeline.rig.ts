@@ -1,7 +1,7 @@
 import { type Locator, type Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { checkLook, openConsole } from "./browser.ts";
-import { button, field, orders, write } from "./data-controls.ts";
+import { button, exported, field, orders, write } from "./data-controls.ts";
 import { startServer } from "./servers.ts";
 
 async function openBuilder() {
@@ -96,4 +96,21 @@ test("Stop ends a long pipeline on the server, too", async () => {
 
   expect((await killed).status()).toBe(204);
   await expect.poll(running).toEqual([]);
+});
+
+test("the whole result of a pipeline is exported in its order, and a lost cursor does not pass for the end", async () => {
+  const { page } = await openBuilder();
+  await paste(page, '[{$unwind: "$tags"}, {$sort: {_id: -1, tags: 1}}, {$project: {tags: 1}}]');
+
+  const lines = (await exported(page, "csv")).trimEnd().split("\r\n");
+  await button(page, "Run").click();
+  await page.getByText("The first 50 documents").waitFor();
+  await checkLook(page, "queries-pipeline-result");
+  await page.route("**/v1/cursors/*", (route) => route.abort());
+  await button(page, "Show more").click();
+
+  expect(lines).toHaveLength(1501);
+  expect(lines.slice(0, 4)).toEqual(["_id,tags", "2997,express", "2997,gift", "2993,express"]);
+  await page.getByRole("alert").waitFor();
+  await page.getByText("The first 50 documents").waitFor();
 });

@@ -3,7 +3,7 @@ import { checkLook, openConsole } from "./browser.ts";
 import { startServer } from "./servers.ts";
 
 test("an operator finds failed jobs, reads their errors, and retries and purges them", async () => {
-  const server = await startServer();
+  const server = await startServer({ hasAudit: true, flags: ["--audit-data", "keys"] });
   await server.call("PUT /databases/blog/keys/a", 1);
   await using db = await server.connect("shop");
   const mail = db.queue("mail/eu");
@@ -54,6 +54,11 @@ test("an operator finds failed jobs, reads their errors, and retries and purges 
   await button("Retry").click();
   await tab("Ready 2").waitFor();
   expect(await mail.jobs("ready")).toMatchObject([{ key: "a", attempt: 0 }, { data }]);
+
+  await page.getByRole("link", { name: "Audit log" }).click();
+  await page.getByRole("row", { name: /jobs=retry .*"ids":\["a"\]/ }).waitFor();
+  await page.getByRole("row", { name: /jobs=purge .*"ids":\["b"\]/ }).waitFor();
+  await page.getByRole("row", { name: /jobs=purge .*deleted=2/ }).waitFor();
 
   await page.goto(`${server.origin}/#/queues/shop/mial`);
   await page.getByRole("alert").getByText("queue not found").waitFor();

@@ -35,8 +35,16 @@ test("an administrator writes rules, follows their advice, and removes them", as
 
   await tasks.setRules({});
   await save("{read: {}}");
-  await page.getByRole("alert").getByText("have changed since you loaded them").waitFor();
+  await page.getByRole("alert").getByText("someone else has changed the rules").waitFor();
   expect(await tasks.rules()).toEqual({});
+  await checkLook(page, "rules-conflict");
+  await page.getByRole("tab", { name: "View as" }).click();
+  await page.getByText("Your changes on the Rules tab are kept, but not saved").waitFor();
+  await page.getByRole("tab", { name: "Rules" }).click();
+  await button(page, "Keep editing mine").click();
+  await button(page, "Save rules").click();
+  await page.getByText("These rules are in force").waitFor();
+  expect(await tasks.rules()).toEqual({ read: {} });
   await button(page, "Remove rules").click();
   await button(page, "Remove").click();
   await page.getByText("This collection has no rules").waitFor();
@@ -85,4 +93,16 @@ test("a collection shows as a user sees it, with the reason for what is hidden",
   await button(page, "Explain").click();
   await dialog.getByText("may update it").waitFor();
   await dialog.getByText('may not delete it: the "delete" rule is false').waitFor();
+  await button(dialog, "Close").click();
+
+  await db.collection("tasks").insert({ _id: "shared", owner: ["zoë+1", "bob"] });
+  await db.collection("tasks").setRules({ read: {}, insert: { owner: "$$user.sub" } });
+  await write(field(page, "Id"), '"shared"');
+  await button(page, "Explain").click();
+  await dialog.getByText("may not insert a document like it").waitFor();
+  await button(dialog, "Close").click();
+  await write(field(page, "Id"), '"new"');
+  await button(page, "Explain").click();
+  await dialog.getByText("Whether the user may insert one depends on its fields").waitFor();
+  expect(await dialog.innerText()).not.toContain("may not");
 });

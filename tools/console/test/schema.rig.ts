@@ -57,8 +57,8 @@ test("a user finds a stray type, and drafts, checks, saves and removes a schema"
   };
   await collection.setSchema(schema);
   await button(page, "Save schema").click();
-  await page.getByRole("alert").getByText("has changed since you loaded it").waitFor();
-  await page.reload();
+  await page.getByRole("alert").getByText("someone else has changed the schema").waitFor();
+  await button(page, "Discard mine").click();
   await page.getByLabel("An invalid write").selectOption("warn");
   await button(page, "Save schema").click();
   await page.getByText("This schema is in force").waitFor();

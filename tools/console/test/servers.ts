@@ -1,9 +1,12 @@
 /** Real servers for one test. They are stopped, and their data removed, when it ends. */
 import { connect } from "@kvs/client";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { expect, onTestFinished } from "vitest";
 
 export interface Credentials {
@@ -18,6 +21,7 @@ export interface ServerOptions {
   /** Whether it needs a login. Its first administrator is `ADMIN`. */
   readonly hasLogin?: boolean;
   readonly hasAudit?: boolean;
+  readonly variables?: Readonly<Record<string, string>>;
 }
 
 export interface TestServer {
@@ -30,6 +34,15 @@ export interface TestServer {
   call<T = unknown>(at: string, body?: unknown): Promise<T>;
   /** Starts it again on its data and its port, after `process.stop()`, with further flags. */
   restart(flags?: readonly string[]): Promise<TestServer>;
+}
+
+export const KVSCTL: string = fileURLToPath(
+  new URL("../bin/kvsctl.js", import.meta.resolve("@kvs/kvsctl-app")),
+);
+
+/** Runs kvsctl in a folder. @returns Its output. @throws {Error} if it fails. */
+export async function runKvsctl(cwd: string, words: readonly string[]): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [KVSCTL, ...words], { cwd })).stdout;
 }
 
 /** A folder that is removed after the servers that were started later have stopped. */
@@ -73,6 +86,7 @@ async function startAt(folder: string, port: number, options: ServerOptions): Pr
   const process = await ServerProcess.start({
     dataDir: join(folder, "data"),
     flags: ["--port", String(port), ...(hasLogin ? login : []), ...audit, ...flags],
+    ...(options.variables && { variables: options.variables }),
     spawned: (server) => onTestFinished(async () => void (await server.stop("SIGKILL"))),
   });
   const origin = `http://127.0.0.1:${port}`;

@@ -306,6 +306,56 @@ test("changed and deleted documents are found in the past, and put back whole", 
   await button(page, "Insert").waitFor();
 });
 
+test("Shift-click selects rows that were never loaded, and all matches of a dropped collection are put back", async () => {
+  const { page, dialog, db, things, go } = await openThings(orders(1200), WITH_HISTORY);
+  const { version } = await db.stats();
+  const grid = page.getByRole("grid");
+  await seeCount(page, "1,200 documents");
+
+  await page.getByLabel("Select row 1", { exact: true }).click();
+  await grid.press("End");
+  await page.getByLabel("Select row 1200").click({ modifiers: ["Shift"] });
+  await seeAlert(page, "at most 1,000 rows");
+  await find(page, "{_id: {$lte: 900}}");
+  await seeCount(page, "900 documents");
+  await page.getByLabel("Select row 1", { exact: true }).click();
+  await grid.press("End");
+  await page.getByLabel("Select row 900").click({ modifiers: ["Shift"] });
+  await seeCount(page, "900 selected");
+  await button(page, "Update selected").click();
+  await write(field(dialog, "Update"), '$set: {state: "lost"}');
+  await button(dialog, "Preview").click();
+  await button(dialog, "Update 900 documents").click();
+  await seeCount(page, "Updated 900 documents.");
+
+  await go({ at: String(version), filter: "{_id: {$gt: 100}}" });
+  await button(page, "Put back matches").click();
+  await dialog.getByText("inserts 0 documents and replaces 800").waitFor();
+  await things.updateOne({ _id: 150 }, { $set: { state: "found" } });
+  await button(dialog, "Put back 800 documents").click();
+  await seeAlert(dialog, "Stopped after 199 of 800 documents");
+  expect(await things.count({ state: "found" })).toBe(1);
+  await button(dialog, "Put back 601 documents").click();
+  await seeCount(page, "Put back 601 documents.");
+  expect(await things.count({ state: "lost" })).toBe(100);
+
+  await page.getByRole("link", { name: "shop" }).click();
+  await button(page, "Drop things").click();
+  await dialog.getByText("Until then, Past lists the collection").waitFor();
+  await dialog.getByRole("textbox").fill("things");
+  await checkLook(page, "past-drop");
+  await button(dialog, "Drop").click();
+  await page.getByText("This database has no collections").waitFor();
+  await page.goto(`${page.url()}?at=${version}`);
+  await page.getByRole("link", { name: "things" }).waitFor();
+  await checkLook(page, "past-collections");
+  await page.getByRole("link", { name: "things" }).click();
+  await button(page, "Put back all").click();
+  await button(dialog, "Put back 1,200 documents").click();
+  await seeCount(page, "Put back 1,200 documents.");
+  expect(await things.find().toArray()).toEqual(orders(1200));
+});
+
 test("the past says when history is off, and when it is too short", async () => {
   const { page, server } = await openThings(orders(3));
 

@@ -41,13 +41,17 @@ test("an administrator takes a tenant from its creation to its end", async () =>
   expect(await server.call("GET /tenants/acme")).toHaveProperty("quotas", { storageBytes: 2048 });
   await server.call("PUT /tenants/other", {});
   await button("Reload").click();
-  await page.getByRole("row", { name: /acme active full 4[.\d]* KiB of 2 KiB/ }).waitFor();
+  await page.getByRole("row", { name: /acme active full 4[.\d]* KB of 2 KB/ }).waitFor();
   await page.getByRole("row", { name: /other/ }).waitFor();
   await checkLook(page, "tenants-list");
   await page.getByLabel("Find a tenant").fill("AC");
   await page.getByRole("row", { name: /other/ }).waitFor({ state: "detached" });
 
   await button("Suspend acme").click();
+  await server.call("PUT /tenants/acme/state", { state: "readOnly" });
+  await button("Suspend").click();
+  await page.getByRole("alert").getByText("someone else has changed or deleted acme").waitFor();
+  await server.call("PUT /tenants/acme/state", { state: "active" });
   await submit("Suspend");
   await page.getByRole("row", { name: /acme suspended/ }).waitFor();
   await expect(connect(url)).rejects.toThrow(/TENANT_SUSPENDED/);
