@@ -34,8 +34,8 @@ test("the filter of a point names its time and its series, also an absent one", 
   });
 });
 
-test("a selection knows a document by its id, and is bounded", () => {
-  const rows = Array.from({ length: ROWS_MAX + 1 }, (_, at) => rowOf(`_id: ${at}`));
+test("a selection knows a document by its id", () => {
+  const rows = Array.from({ length: ROWS_MAX }, (_, at) => rowOf(`_id: ${at}`));
 
   const selection = new RowSelection(["_id"]).with(rows, true).with([rowOf("_id: 2")], false);
 

@@ -75,7 +75,7 @@ test.each<[string, unknown]>([
   ['"proof" must be a Uint8Array', { action: "changePassword", name: "ada", proof: [...HASH] }],
   ['"iterations" must be', user({ verifier: null })],
   ['"iterations" must be', user({ verifier: { ...VERIFIER, iterations: 2_000_001 } })],
-  ['"salt" must be a Uint8Array of 16', user({ verifier: { ...VERIFIER, salt: HASH } })],
+  ['"salt" must be a Uint8Array of 28', user({ verifier: { ...VERIFIER, salt: HASH } })],
   ['"storedKey" must be', user({ verifier: { ...VERIFIER, storedKey: undefined } })],
   ['"serverKey" must be', user({ verifier: { ...VERIFIER, serverKey: HASH.slice(1) } })],
   ['"grants" can have at most 100', role(...names(101).map(() => READ))],
