@@ -135,7 +135,7 @@ test("a collection that a transaction creates precedes its documents, and one th
   await using session = client.startSession();
   await session.withTransaction(async () => {
     await db.collection("absent").findOne({}, { session });
-    await db.collection("a").createIndex({ n: 1 }, { session });
+    await db.collection("a").createIndex({ n: 1 }, {}, { session });
     await db.collection("a").insertOne({ n: 1 }, { session });
   });
 

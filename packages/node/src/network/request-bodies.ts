@@ -158,7 +158,8 @@ export function arrivedBody(message: IncomingMessage): Uint8Array | undefined {
   const { headers } = message;
   if ((headers["content-length"] ?? headers["transfer-encoding"]) === undefined) return NO_BODY;
   if (!message.complete || message.readableLength > LONG_FRAME_BYTES) return undefined;
-  const bytes = message.read() as Uint8Array | null;
+  // Without a size, `read` returns only the first piece. With the exact size, it would not end the stream.
+  const bytes = message.read(message.readableLength + 1) as Uint8Array | null;
   return bytes === null ? NO_BODY : new Uint8Array(bytes);
 }
 
