@@ -154,7 +154,10 @@ test.each([
       const from = { obeys: startFrom, ignores: "", misreads: startFrom && "z" }[manner]!;
       const listed = ["p/a", "p/b", "p/c"].filter((name) => name >= from);
       seen.sent += listed.length;
-      yield { segment: { blobItems: listed.map((name) => ({ name, properties: {} })) } };
+      yield {
+        containerName: "shop",
+        segment: { blobItems: listed.map((name) => ({ name, properties: {} })) },
+      };
     },
   });
   sdk.BlobServiceClient.fromConnectionString = () => ({

@@ -42,7 +42,9 @@ interface Container {
     delete(options: object): Promise<unknown>;
   };
   listBlobsFlat(options: object): {
-    byPage(settings: object): AsyncIterable<{ segment: { blobItems: BlobItem[] } }>;
+    byPage(
+      settings: object,
+    ): AsyncIterable<{ containerName?: string; segment: { blobItems: BlobItem[] } }>;
   };
 }
 
@@ -112,9 +114,12 @@ export class AzureService implements Service {
   }
 
   async *#list(options: object): AsyncGenerator<ListedObject[], void, undefined> {
-    for await (const { segment } of this.#container
+    for await (const { containerName, segment } of this.#container
       .listBlobsFlat(options)
       .byPage({ maxPageSize: PAGE_NAMES })) {
+      // The SDK reads the page of any web server as an empty listing.
+      if (segment.blobItems.length === 0 && containerName === undefined)
+        throw Object.assign(new Error("no listing"), { name: "NotAListing", statusCode: 200 });
       yield segment.blobItems
         .filter(({ properties }) => properties.ResourceType !== "directory")
         .map(({ name, properties }) => ({
