@@ -126,8 +126,8 @@ test("a button hands leadership over, and the charts show each node's work", asy
   const isBusy = expect.stringMatching(/[1-9].*\/s$/);
 
   await expect.poll(work).toEqual(NAMES.map((name) => (name === other.name ? isBusy : "0/s")));
-  expect(await figures("Memory")).toEqual(NAMES.map(() => expect.stringMatching(/[MG]iB$/)));
-  expect(await figures("Data on disk")).toEqual(NAMES.map(() => expect.stringMatching(/iB$/)));
+  expect(await figures("Memory")).toEqual(NAMES.map(() => expect.stringMatching(/[MG]B$/)));
+  expect(await figures("Data on disk")).toEqual(NAMES.map(() => expect.stringMatching(/[KMG]B$/)));
   await checkLook(page, "cluster-charts");
 });
 
