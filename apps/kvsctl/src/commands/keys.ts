@@ -5,12 +5,7 @@ import { findStoppedNode, rotateLogKeys } from "@kvs/server/internal";
 import { Store, listKeys } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
 import { KEY_FLAGS, type OfflineFlags, logKeysOf, providerOf } from "./encryption.ts";
-import {
-  type StoppedData,
-  requireData,
-  refuseRootInOthersFolder,
-  stoppedData,
-} from "./stopped-data.ts";
+import { type StoppedData, requireData, stoppedDataToWrite } from "./stopped-data.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
 
@@ -84,8 +79,7 @@ async function withKeys(
     throw new CommandFailure(`specify the master keys with ${KEY_FLAGS}`);
   }
   const environment = createNodeEnvironment();
-  const data = await stoppedData(environment, flags);
-  refuseRootInOthersFolder(flags);
+  const data = await stoppedDataToWrite(environment, flags);
   const options = { ...data.store, memoryBytes: MEMORY_BYTES, encryption: { provider } };
   const store = await Store.open(environment, options);
   try {

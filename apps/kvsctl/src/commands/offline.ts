@@ -17,7 +17,7 @@ import { Store, recordKindName, storePaths } from "@kvs/txn/internal";
 import { type SegmentCheck, checkWal, dumpWal } from "@kvs/wal/internal";
 import { CommandFailure, type Invocation } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf, keysOf, logKeysOf } from "./encryption.ts";
-import { type StoppedData, refuseRootInOthersFolder, stoppedData } from "./stopped-data.ts";
+import { type StoppedData, stoppedData, stoppedDataToWrite } from "./stopped-data.ts";
 
 /** Page cache while a store is checked: it is read once, from end to end. */
 const CHECK_MEMORY_BYTES: number = 64 << 20;
@@ -40,8 +40,7 @@ export async function check(invocation: Invocation, flags: OfflineFlags): Promis
  */
 export async function findProblems(flags: OfflineFlags): Promise<Problem[]> {
   const environment = createNodeEnvironment();
-  const { path, log, store } = await stoppedData(environment, flags);
-  refuseRootInOthersFolder(flags);
+  const { path, log, store } = await stoppedDataToWrite(environment, flags);
   const keys = await keysOf(environment, path, flags);
   const problems = [...(await checkFiles(environment, path, keys))];
   if (log !== undefined) problems.push(...(await checkLog(environment, log, flags)));

@@ -2,7 +2,7 @@ import { createNodeEnvironment } from "@kvs/node";
 import { type ClusterRecovery, recoverCluster } from "@kvs/server/internal";
 import { type Invocation, callersPath } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
-import { refuseRootInOthersFolder, stoppedData } from "./stopped-data.ts";
+import { stoppedDataToWrite } from "./stopped-data.ts";
 
 /** Flags of `cluster recover`. */
 export interface ClusterRecoverFlags extends OfflineFlags {
@@ -15,8 +15,7 @@ export async function recoverFromLoss(
   flags: ClusterRecoverFlags,
 ): Promise<void> {
   const environment = createNodeEnvironment();
-  await stoppedData(environment, flags);
-  refuseRootInOthersFolder(flags);
+  await stoppedDataToWrite(environment, flags);
   const isDone = flags.acceptLoss === true;
   const found = await recoverCluster(environment, {
     path: callersPath(flags.dataDir),

@@ -3,7 +3,7 @@ import { createNodeEnvironment } from "@kvs/node";
 import { type RecoveryProgress, type RecoveryReport, Store } from "@kvs/txn";
 import type { Invocation } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
-import { refuseRootInOthersFolder, stoppedData } from "./stopped-data.ts";
+import { stoppedDataToWrite } from "./stopped-data.ts";
 import { inSeconds } from "../units.ts";
 
 /** Page cache while a store is recovered: pages that the log names are brought in once in a while. */
@@ -15,8 +15,7 @@ const PROGRESS_MS = 1000;
 export async function recover(invocation: Invocation, flags: OfflineFlags): Promise<void> {
   const { dataDir } = flags;
   const environment = createNodeEnvironment();
-  const { store } = await stoppedData(environment, flags);
-  refuseRootInOthersFolder(flags);
+  const { store } = await stoppedDataToWrite(environment, flags);
   const report = await Store.recover(environment, {
     ...store,
     memoryBytes: RECOVER_MEMORY_BYTES,

@@ -30,6 +30,16 @@ export async function stoppedData(
   return { ...node, path };
 }
 
+/** As `stoppedData`, for a command that may write to the folder. */
+export async function stoppedDataToWrite(
+  environment: Environment,
+  flags: OfflineFlags,
+): Promise<StoppedData> {
+  const data = await stoppedData(environment, flags);
+  refuseRootInOthersFolder(flags);
+  return data;
+}
+
 /** Call this before a write. Files that root adds to another user's folder would keep that user's server from starting. */
 export function refuseRootInOthersFolder({ dataDir }: OfflineFlags): void {
   if (process.geteuid?.() !== 0) return;
