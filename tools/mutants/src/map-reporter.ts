@@ -16,8 +16,7 @@ const LOADED = 2;
 
 // oxlint-disable-next-line import/no-default-export -- Vitest loads the default export of a reporter
 export default class MapReporter implements Reporter {
-  // `git stash create` names the working tree without changing it. It prints nothing for a clean tree.
-  readonly #commit: string = git("stash", "create")[0] ?? git("rev-parse", "HEAD")[0]!;
+  readonly #commit: string = commitOfWorkingTree();
   readonly #durationsMs: Map<string, number> = new Map();
   #vitest: Vitest | undefined;
 
@@ -60,6 +59,12 @@ export default class MapReporter implements Reporter {
     }
     writeTestMap(map);
   }
+}
+
+/** `git stash create` names a changed tree without touching it, but fails if files have only new times. */
+function commitOfWorkingTree(): string {
+  const isChanged = git("status", "--porcelain", "--untracked-files=no").length > 0;
+  return (isChanged ? git("stash", "create") : git("rev-parse", "HEAD"))[0]!;
 }
 
 function inRoot(path: string): string {
