@@ -71,12 +71,17 @@ async function promoteWhile(condition: Condition): Promise<Ending> {
   return promote(url, "--force", "--json");
 }
 
-test("promote shows what its node waits for, and outlasts its deadline, although it reaches no node that copies", async () => {
+test("promote shows what its node waits for and what to do after an interruption, and outlasts its deadline, although it reaches no node that copies", async () => {
   const cause = "the promotion is waiting for w1 (1 MB of about 9 MB) to catch up";
 
   const { stdout, stderr } = await promoteWhile({ state: "promoting", cause });
 
-  expect(stderr).toBe(`w3: ${cause}\n`);
+  expect(stderr.split("\n")).toEqual([
+    expect.stringContaining("needs disk space for that second copy"),
+    expect.stringMatching(/^If you interrupt this command, .* run the command again/),
+    `w3: ${cause}`,
+    "",
+  ]);
   expect(JSON.parse(stdout)).toEqual(RESULT);
 }, 300_000);
 

@@ -14,6 +14,10 @@ const POLL_MS = 100;
 const FENCE_POLL_MS = 500;
 /** Between two reports of a catch-up. */
 const PROGRESS_MS = 2000;
+/** Printed before the first report, because an interrupted command cannot give advice afterwards. */
+const CATCH_UP_ADVICE =
+  "Nodes must catch up first. A node that copies all the data needs disk space for that second copy.\n" +
+  "If you interrupt this command, they keep catching up; run the command again to finish the promotion.\n";
 
 export interface PromoteFlags {
   readonly force?: boolean;
@@ -152,6 +156,7 @@ async function reportCatchUps(
       // The nodes that copy may be out of reach, as behind a forwarded port. The node that waits for them tells their progress.
       if (found?.state !== "promoting" || found.cause === undefined) continue;
       hasSeen = true;
+      if (reported.size === 0) process.stderr.write(CATCH_UP_ADVICE);
       const line = `${name}: ${found.cause}\n`;
       if (reported.get(name) !== line) process.stderr.write(line);
       reported.set(name, line);

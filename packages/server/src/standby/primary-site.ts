@@ -193,7 +193,8 @@ export class PrimarySite implements SiteRole {
       ? "its data is unrelated to this cluster's; correct --standby-of, or start the standby with an empty directory"
       : covers(history, other.history)
         ? "restart it with --standby-of, so that it fences itself"
-        : "stop one of the two sites, and start it with an empty directory";
+        : "stop one of the two sites, save its commits with kvsctl standby export, and start it with an empty directory; " +
+          "then restart applications that use MongoDB drivers, which cannot tell which primary is newer";
     return { state: "conflict", cause: `the other site also accepts writes: ${advice}` };
   }
 

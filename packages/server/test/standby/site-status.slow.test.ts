@@ -163,7 +163,10 @@ describe("a primary", () => {
       const cases: [StandbyStatus["history"], string][] = [
         [[{ id: "unrelated", forkTs: 0 }], "its data is unrelated to this cluster's"],
         [history.slice(0, 1), "restart it with --standby-of, so that it fences itself"],
-        [history.with(1, { ...history[1]!, id: "rival" }), "stop one of the two sites"],
+        [
+          history.with(1, { ...history[1]!, id: "rival" }),
+          "stop one of the two sites, save its commits with kvsctl standby export",
+        ],
       ];
 
       for (const [other, advice] of cases) {
