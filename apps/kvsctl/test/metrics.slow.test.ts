@@ -46,11 +46,12 @@ async function valueOf(series: string): Promise<number> {
 }
 
 test("the manual lists every metric with its labels, and no other", () => {
+  const reference = PAGE.slice(PAGE.indexOf("\n## Reference"));
   const listed = new Map<string, string>();
-  for (const [, names, labels, meaning] of PAGE.matchAll(/^\| (`.*`) \|(.*)\|(.*)\|$/gm)) {
+  for (const [, names, labels, meaning] of reference.matchAll(/^\| (\[?`.*?) \|(.*)\|(.*)\|$/gm)) {
     if (meaning!.includes("Linux only") && process.platform !== "linux") continue;
     const sorted = labels!.trim().split(", ").toSorted().join(", ");
-    for (const name of names!.match(/\w+/g)!) listed.set(name, sorted);
+    for (const name of names!.match(/(?<=`)\w+(?=`)/g)!) listed.set(name, sorted);
   }
 
   expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(metricsOf(all)));

@@ -218,7 +218,7 @@ async function serveNode(
     ...limitOptions(config),
     resourceUsage,
     systemMetrics: async () => [
-      counter("kvs_slow_queries_total", "Slow queries.", environment.slowQueries.count),
+      counter("kvs_slow_queries_total", environment.slowQueries.count),
       ...(await readSystemMetrics(config.dataDir)),
     ],
     diagnostics: () => describeProgram(config, config.version, environment.trace),

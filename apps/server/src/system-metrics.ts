@@ -8,13 +8,14 @@ import { readFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { availableParallelism, totalmem } from "node:os";
 import type { HistogramSeries, MetricFamily } from "@kvs/server";
+import { type MetricName, metricHelp } from "@kvs/server/internal";
 import type * as Prometheus from "@prometheus-io/client";
 
 /**
  * The library's metrics that are passed on. Of the others, three are gauges that end in `_total`, which `promtool check metrics`
  * refuses, and those of the processor count only from the first scrape.
  */
-const LIBRARY_METRICS = [
+const LIBRARY_METRICS: readonly MetricName[] = [
   "process_start_time_seconds",
   "process_resident_memory_bytes",
   "process_virtual_memory_bytes",
@@ -51,8 +52,9 @@ async function readLibrary(): Promise<MetricFamily[]> {
   // All are read, because the collector of one metric also sets its siblings.
   const metrics = await (await libraryRegistry()).getMetricsAsJSON();
   return metrics
-    .filter(({ name, values }) => LIBRARY_METRICS.includes(name) && values.length > 0)
-    .map(({ name, help, values }): MetricFamily => {
+    .filter(({ name, values }) => LIBRARY_METRICS.includes(name as MetricName) && values.length > 0)
+    .map(({ name, values }): MetricFamily => {
+      const help = metricHelp(name as MetricName);
       if (values.some(({ labels }) => labels["le"] !== undefined)) {
         return { name, help, type: "histogram", series: histogramsOf(values) };
       }
@@ -94,14 +96,10 @@ function readProcessor(): MetricFamily[] {
   const { user, system } = process.cpuUsage();
   const { active } = performance.eventLoopUtilization();
   return [
-    counter("process_cpu_seconds_total", "CPU time of all threads.", (user + system) / 1e6),
-    counter("process_cpu_user_seconds_total", "CPU time spent in user mode.", user / 1e6),
-    counter("process_cpu_system_seconds_total", "CPU time spent in the kernel.", system / 1e6),
-    counter(
-      "nodejs_eventloop_active_seconds_total",
-      "Time that the main thread was busy.",
-      active / 1000,
-    ),
+    counter("process_cpu_seconds_total", (user + system) / 1e6),
+    counter("process_cpu_user_seconds_total", user / 1e6),
+    counter("process_cpu_system_seconds_total", system / 1e6),
+    counter("nodejs_eventloop_active_seconds_total", active / 1000),
   ];
 }
 
@@ -110,8 +108,8 @@ function readTransfers(): MetricFamily[] {
   if (process.platform !== "linux") return [];
   const { fsRead, fsWrite } = process.resourceUsage();
   const ofDisk = [
-    counter("process_disk_read_bytes_total", "Bytes read from disks.", fsRead * BLOCK_BYTES),
-    counter("process_disk_written_bytes_total", "Bytes written to disks.", fsWrite * BLOCK_BYTES),
+    counter("process_disk_read_bytes_total", fsRead * BLOCK_BYTES),
+    counter("process_disk_written_bytes_total", fsWrite * BLOCK_BYTES),
   ];
   let table: string;
   try {
@@ -122,12 +120,8 @@ function readTransfers(): MetricFamily[] {
   const { received, sent } = sumInterfaces(table);
   return [
     ...ofDisk,
-    counter(
-      "process_network_receive_bytes_total",
-      "Bytes received by the network namespace.",
-      received,
-    ),
-    counter("process_network_transmit_bytes_total", "Bytes sent by the network namespace.", sent),
+    counter("process_network_receive_bytes_total", received),
+    counter("process_network_transmit_bytes_total", sent),
   ];
 }
 
@@ -146,33 +140,25 @@ async function readFileSystem(dataDir: string): Promise<MetricFamily[]> {
   if (space === undefined) return [];
   const { bsize, blocks, bavail } = space;
   return [
-    gauge("kvs_filesystem_size_bytes", "Size of the data directory's file system.", blocks * bsize),
-    gauge(
-      "kvs_filesystem_avail_bytes",
-      "Space available to the server on the data directory's file system.",
-      bavail * bsize,
-    ),
+    gauge("kvs_filesystem_size_bytes", blocks * bsize),
+    gauge("kvs_filesystem_avail_bytes", bavail * bsize),
   ];
 }
 
 function readMachine(): MetricFamily[] {
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
   return [
-    gauge("kvs_machine_cores", "Cores that the process may use.", availableParallelism()),
-    gauge(
-      "kvs_machine_memory_bytes",
-      "Memory of the machine, or the container's limit.",
-      memoryBytes,
-    ),
+    gauge("kvs_machine_cores", availableParallelism()),
+    gauge("kvs_machine_memory_bytes", memoryBytes),
   ];
 }
 
-export function counter(name: string, help: string, value: number): MetricFamily {
-  return { name, help, type: "counter", series: [{ labels: {}, value }] };
+export function counter(name: MetricName, value: number): MetricFamily {
+  return { name, help: metricHelp(name), type: "counter", series: [{ labels: {}, value }] };
 }
 
-function gauge(name: string, help: string, value: number): MetricFamily {
-  return { name, help, type: "gauge", series: [{ labels: {}, value }] };
+function gauge(name: MetricName, value: number): MetricFamily {
+  return { name, help: metricHelp(name), type: "gauge", series: [{ labels: {}, value }] };
 }
 
 function once<T>(make: () => Promise<T>): () => Promise<T> {

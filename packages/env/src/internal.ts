@@ -66,7 +66,7 @@ export {
 } from "./network.ts";
 export { NonceSequence } from "./nonce-sequence.ts";
 export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
-export { POOLS, poolSize } from "./pools.ts";
+export { poolSize } from "./pools.ts";
 export { WordRandom, pick, randomId, shuffle } from "./random.ts";
 export { RELEASE } from "./release.ts";
 export { Semaphore, type Slot } from "./semaphore.ts";

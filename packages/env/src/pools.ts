@@ -33,8 +33,6 @@ export interface Pool {
   readonly share?: number;
   /** What happens to the work when the pool is full, or its share is used up. */
   readonly whenFull: "wait" | "spill" | "fail" | "drop";
-  /** The gauge that reports how much of the pool is in use. */
-  readonly metric?: readonly [name: string, help: string];
 }
 
 export type MemoryPoolName =
@@ -80,7 +78,6 @@ export const POOLS: Readonly<Record<PoolName, Pool>> = {
     fraction: 1,
     share: 1 / 2,
     whenFull: "wait",
-    metric: ["kvs_memory_used_bytes", "Memory used by requests and responses."],
   },
   // It has no parent, because a request must not wait for memory that only its own client's commit
   // can free. The share also bounds a single transaction, so it is more than the usual half.
@@ -93,7 +90,6 @@ export const POOLS: Readonly<Record<PoolName, Pool>> = {
     fraction: 1 / 3,
     share: 2 / 3,
     whenFull: "fail",
-    metric: ["kvs_memory_transactions_bytes", "Memory used by the writes of open transactions."],
   },
   // This pool is the owners' `MemoryQuota`: a query's reservation in another pool also counts here.
   // One query may take half of the request memory, and must leave its owner room for others.
@@ -119,7 +115,6 @@ export const POOLS: Readonly<Record<PoolName, Pool>> = {
     size: 384 << 20,
     share: 1 / 2,
     whenFull: "fail",
-    metric: ["kvs_live_memory_bytes", "Memory used by live query results."],
   },
   // This is about 20,000 short documents.
   /** Commits queued for live queries: the queries run again. */
@@ -168,7 +163,6 @@ export const POOLS: Readonly<Record<PoolName, Pool>> = {
     size: 10_000,
     share: 1 / 2,
     whenFull: "fail",
-    metric: ["kvs_transactions", "Transactions that are open."],
   },
   // This is half of `transactions`, because the server's own clients need some too.
   /** Transactions of MongoDB drivers: `TooManyLogicalSessions`. */
@@ -183,7 +177,6 @@ export const POOLS: Readonly<Record<PoolName, Pool>> = {
     size: 100_000,
     share: 1 / 2,
     whenFull: "fail",
-    metric: ["kvs_lock_waits", "Calls waiting for a lock."],
   },
   // Each run holds a snapshot, and perhaps a sort. After a failover, all queries want to run at once.
   /** Live queries being evaluated. */

@@ -20,8 +20,8 @@ function makeNode(startMs = 1_000_000) {
   };
   cluster.status = (): ClusterStatus => node.status;
   const metrics = new ServerMetrics();
-  metrics.registry.total("kvs_storage_cache_hits_total", "", () => node.usage.cacheHits ?? 0);
-  metrics.registry.total("kvs_storage_cache_misses_total", "", () => node.usage.cacheMisses ?? 0);
+  metrics.registry.total("kvs_storage_cache_hits_total", () => node.usage.cacheHits ?? 0);
+  metrics.registry.total("kvs_storage_cache_misses_total", () => node.usage.cacheMisses ?? 0);
   const monitor = new NodeMonitor({
     clock: { wallMs: () => node.nowMs } as Clock,
     trace: {

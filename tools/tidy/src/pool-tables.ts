@@ -10,12 +10,12 @@ export interface PoolRow {
   readonly name: string;
   /** The row's doc comment, as one line. */
   readonly text: string;
-  /** The source text of each member's value, without quotes. It omits `metric`. */
+  /** The source text of each member's value, without quotes. */
   readonly members: ReadonlyMap<string, string>;
 }
 
 const ROW = /^ {2}\/\*\*((?:(?!\*\/).)*)\*\/\n {2}(\w+): \{([^}]*)\}/gms;
-const MEMBER = /(\w+): "?([^",[]+)"?(?:,|\s*$)/g;
+const MEMBER = /(\w+): "?([^",]+)"?(?:,|\s*$)/g;
 
 /** The first heading of each unit's table, by which the table is found on the page. */
 const HEADINGS = { bytes: "memory for", slots: "number of" } as const;

@@ -16,7 +16,6 @@ const ROWS = `
     sizeMax: 8 << 20,
     share: 2 / 3,
     whenFull: "fail",
-    metric: ["kvs_filters", "Filters."],
   },
   /** Reads. */
   reads: { unit: "bytes", fraction: 1 / 4, whenFull: "wait" },

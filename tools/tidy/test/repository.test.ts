@@ -10,6 +10,7 @@ import { checkFields } from "../src/check-fields.ts";
 import { checkRequestScope } from "../src/check-request-scope.ts";
 import { checkLayers } from "../src/check-layers.ts";
 import { checkManifests } from "../src/check-manifests.ts";
+import { checkManualSize } from "../src/check-manual-size.ts";
 import { checkMutants } from "../src/check-mutants.ts";
 import { checkShell } from "../src/check-shell.ts";
 import { checkSkips } from "../src/check-skips.ts";
@@ -17,11 +18,14 @@ import { checkWords } from "../src/check-words.ts";
 import { checkErrorCodes } from "../src/error-codes.ts";
 import { checkPoolTables } from "../src/pool-tables.ts";
 import { listProjects } from "../src/project.ts";
+import { checkReferenceTables, loadReference } from "../src/reference-tables.ts";
 import { readSourceTree } from "../src/source-tree.ts";
 import { checkVersions } from "../src/versions.ts";
 import { shown } from "./tree.ts";
 
-const tree = await readSourceTree(join(import.meta.dirname, "../../.."));
+const root = join(import.meta.dirname, "../../..");
+const tree = await readSourceTree(root);
+const reference = await loadReference(root);
 
 test.for([
   ["layers", checkLayers],
@@ -33,12 +37,14 @@ test.for([
   ["request scope", checkRequestScope],
   ["words", checkWords],
   ["documents", checkDocuments],
+  ["manual size", checkManualSize],
   ["faults", checkFaults],
   ["skips", checkSkips],
   ["shell", checkShell],
   ["mutants", checkMutants],
   ["errors", checkErrorCodes],
   ["pools", checkPoolTables],
+  ["settings and metrics", () => checkReferenceTables(tree, reference)],
   ["versions", checkVersions],
 ] as const)("the repository passes the check of %s", ([, check]) => {
   expect(shown(check(tree))).toEqual([]);

@@ -14,8 +14,8 @@ export const ACROSS_SETTINGS: {
     path: "across.peers_file",
     variable: "KVS_ACROSS_PEERS_FILE",
     flag: "--across-peers-file <file>",
-    description:
-      "file with the URLs of the clusters that share transactions with this cluster, one per line",
+    description: "URLs of the clusters that share transactions with this one, one per line",
+    manual: "../transactions-across.md#after-a-crash",
     schema: place(0),
     fallback: "",
   },
@@ -23,8 +23,7 @@ export const ACROSS_SETTINGS: {
     path: "across.authority_file",
     variable: "KVS_ACROSS_AUTHORITY_FILE",
     flag: "--across-authority-file <file>",
-    description:
-      "CAs that sign the certificates of the peer clusters, if different from this cluster's CA",
+    description: "the CA of those clusters; default: this cluster's",
     schema: place(0),
     fallback: "",
   },

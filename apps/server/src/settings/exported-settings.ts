@@ -6,7 +6,7 @@ import { z } from "zod";
 import * as table from "./settings.ts";
 
 /** A setting of the server: where it is given, what it means, and which values it takes. */
-export interface Setting<Value = unknown> extends Omit<table.Setting<Value>, "schema"> {
+export interface Setting<Value = unknown> extends Omit<table.Setting<Value>, "schema" | "manual"> {
   readonly schema: z.ZodType<Value>;
 }
 

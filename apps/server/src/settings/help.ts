@@ -1,7 +1,7 @@
 /** The help of kvs-server: a summary for `--help`, and every setting for `--help-all`. */
-import { assert, formatSize } from "@kvs/env/internal";
+import { assert } from "@kvs/env/internal";
 import { type Command, Option } from "commander";
-import { showTime } from "./setting-schemas.ts";
+import { formatDefault } from "./setting-schemas.ts";
 import { SETTINGS, type Setting, type SettingName } from "./settings.ts";
 
 /** The settings that `--help` lists, by heading. Each line must fit in 80 columns. */
@@ -45,7 +45,7 @@ const GROUPS: readonly (readonly [heading: string, paths: RegExp])[] = [
   ["Backup and restore", /^(?:backup|restore)\./],
   ["Logging", /^log\./],
   ["MongoDB drivers", /^mongodb\./],
-  ["Limits and timeouts", /^limits\./],
+  ["Limits and timeouts (0 removes a limit of a user, ruled caller or address)", /^limits\./],
   ["Standbys and other clusters", /^(?:standby|across)\./],
   ["Verification", /^verify\./],
   ["Audit log", /^audit\./],
@@ -114,16 +114,4 @@ function shortHelp(command: Command): string {
 
 function helpLine(flag: string, summary: string): string {
   return `  ${flag.padEnd(FLAG_COLUMNS)}  ${summary}`;
-}
-
-const NO_DEFAULT: ReadonlySet<unknown> = new Set([undefined, false, ""]);
-
-/** Formats a setting's default as a user would type it. Returns `undefined` if it is off or empty. */
-function formatDefault({ flag, fallback }: Setting): string | undefined {
-  if (NO_DEFAULT.has(fallback)) return undefined;
-  if (typeof fallback === "number" && fallback > 0) {
-    if (flag.endsWith("<time>")) return showTime(fallback).replace(" ", "");
-    if (flag.endsWith("<size>")) return formatSize(fallback).replace(" ", "");
-  }
-  return String(fallback);
 }

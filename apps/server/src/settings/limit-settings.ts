@@ -57,152 +57,156 @@ export const LIMIT_SETTINGS: {
   networkAllow: row(
     "network.allow",
     "network-allow",
-    NETWORKS,
-    "allow connections only from these addresses and networks: 10.0.0.0/8,…",
+    { ...NETWORKS, manual: "limits.md#lists-of-networks" },
+    "allow only these networks: 10.0.0.0/8,…",
   ),
-  networkDeny: row(
-    "network.deny",
-    "network-deny",
-    NETWORKS,
-    "reject connections from these addresses and networks",
-  ),
+  networkDeny: row("network.deny", "network-deny", NETWORKS, "reject these networks"),
   trustedProxies: row(
     "network.trusted_proxies",
     "trusted-proxies",
-    NETWORKS,
-    "reverse proxies whose X-Forwarded-For and X-Forwarded-Prefix headers are trusted",
+    { ...NETWORKS, manual: "proxy.md" },
+    "addresses and networks of reverse proxies",
   ),
   limitUserRequests: row(
     "limits.user.requests_per_second",
     "limit-user-requests",
     REQUESTS,
-    "maximum requests per second for each user or API key; 0: no limit",
+    "request rate per account",
   ),
   limitUserBytes: row(
     "limits.user.bytes_per_second",
     "limit-user-bytes",
     BYTES,
-    "maximum bytes per second for each user or API key; 0: no limit",
+    "traffic per account",
   ),
   limitUserConnections: row(
     "limits.user.connections",
     "limit-user-connections",
     CONNECTIONS,
-    "maximum connections for each user or API key; 0: no limit",
+    "connections per account",
   ),
   limitRuledRequests: row(
     "limits.ruled.requests_per_second",
     "limit-ruled-requests",
-    { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.requestsPerSecond },
-    "maximum requests per second for each caller subject to rules; 0: no limit",
+    {
+      ...REQUESTS,
+      fallback: DEFAULT_RULED_LIMITS.requestsPerSecond,
+      manual: "limits.md#ruled-callers",
+    },
+    "request rate per ruled caller",
   ),
   limitRuledBytes: row(
     "limits.ruled.bytes_per_second",
     "limit-ruled-bytes",
     { ...BYTES, fallback: DEFAULT_RULED_LIMITS.bytesPerSecond },
-    "maximum bytes per second for each caller subject to rules; 0: no limit",
+    "traffic per ruled caller",
   ),
   limitRuledConnections: row(
     "limits.ruled.connections",
     "limit-ruled-connections",
     { ...CONNECTIONS, fallback: DEFAULT_RULED_LIMITS.connections },
-    "maximum connections for each caller subject to rules; 0: no limit",
+    "connections per ruled caller",
   ),
   limitRuledQueryTime: row(
     "limits.ruled.query_time",
     "limit-ruled-query-time",
     time(0, DEFAULT_RULED_LIMITS.queryMs),
-    "maximum duration of a request from a caller subject to rules; 0: no limit",
+    "duration of one request",
   ),
   limitRuledWriteSize: row(
     "limits.ruled.write_size",
     "limit-ruled-write-size",
     { ...BYTES, fallback: DEFAULT_RULED_LIMITS.writeBytes },
-    "maximum size of a write or transaction from a caller subject to rules; 0: no limit",
+    "size of one write or transaction",
   ),
   limitRuledWritePerDay: row(
     "limits.ruled.write_per_day",
     "limit-ruled-write-per-day",
-    BYTES,
-    "maximum bytes stored per day by each caller subject to rules; 0: no limit",
+    { ...BYTES, manual: "limits.md#stored-bytes" },
+    "bytes stored per UTC day",
   ),
   limitRuledLiveQueries: row(
     "limits.ruled.live_queries",
     "limit-ruled-live-queries",
     { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.liveQueries },
-    "maximum live queries for each caller subject to rules; 0: no limit",
+    "live queries and change feeds",
   ),
   limitRuledTransactions: row(
     "limits.ruled.transactions",
     "limit-ruled-transactions",
     { ...REQUESTS, fallback: DEFAULT_RULED_LIMITS.transactions },
-    "maximum open transactions for each caller subject to rules; 0: no limit",
+    "open transactions",
   ),
   limitRuledLifetime: row(
     "limits.ruled.lifetime",
     "limit-ruled-lifetime",
     time(0, DEFAULT_RULED_LIMITS.lifetimeMs),
-    "maximum age of a transaction or cursor of a caller subject to rules; 0: no limit",
+    "age of a transaction or cursor",
   ),
   limitAddressRequests: row(
     "limits.address.requests_per_second",
     "limit-address-requests",
     REQUESTS,
-    "maximum requests per second from each client address; 0: no limit",
+    "request rate per client address",
   ),
   limitAddressBytes: row(
     "limits.address.bytes_per_second",
     "limit-address-bytes",
     BYTES,
-    "maximum bytes per second for each client address; 0: no limit",
+    "traffic per client address",
   ),
   limitAddressConnections: row(
     "limits.address.connections",
     "limit-address-connections",
     CONNECTIONS,
-    "maximum connections from each client address; 0: no limit",
+    "connections per client address",
   ),
   limitQueryMemory: row(
     "limits.query_memory",
     "limit-query-memory",
-    { ...BYTES, schema: queryMemory() },
-    "maximum memory for one query, such as 16MB; 0: half of the request memory",
+    { ...BYTES, schema: queryMemory(), manual: "limits.md#memory-of-a-query" },
+    "memory of one query; 0: half of the request memory",
   ),
   limitConnections: row(
     "limits.connections",
     "limit-connections",
-    { value: "number", schema: whole(1, CONNECTIONS_MAX), fallback: DEFAULT_LIMITS.connectionsMax },
-    "maximum total connections from clients and nodes",
+    {
+      value: "number",
+      schema: whole(1, CONNECTIONS_MAX),
+      fallback: DEFAULT_LIMITS.connectionsMax,
+      manual: "limits.md#connections",
+    },
+    "total connections from clients and nodes",
   ),
   handshakeTimeout: row(
     "limits.handshake_timeout",
     "handshake-timeout",
     time(100, DEFAULT_LIMITS.handshakeTimeoutMs),
-    "timeout for each step of opening a connection",
+    "time for each step of connecting; triple for a whole HTTP exchange",
   ),
   idleTimeout: row(
     "limits.idle_timeout",
     "idle-timeout",
     time(IDLE_MS_MIN, DEFAULT_LIMITS.idleTimeoutMs),
-    "close a connection that sends no request or heartbeat for this long",
+    "time without a request or heartbeat; HTTP gets 15s more",
   ),
   slowSenderTimeout: row(
     "limits.slow_sender_timeout",
     "slow-sender-timeout",
     time(1000, DEFAULT_LIMITS.frameTimeoutMs),
-    "time allowed for a client to send each 64 KB of a large request",
+    "time to send each 64 KB of a request",
   ),
   slowReaderTimeout: row(
     "limits.slow_reader_timeout",
     "slow-reader-timeout",
     time(1000, DEFAULT_LIMITS.slowReaderMs),
-    "disconnect a client that reads no responses for this long",
+    "time that a client may leave responses unread",
   ),
   transactionTimeout: row(
     "limits.transaction_timeout",
     "transaction-timeout",
     time(1000, DEFAULT_LIMITS.transactionTimeoutMsMax),
-    "maximum time that a transaction can be idle before it is rolled back",
+    "longest time that a transaction may be idle",
   ),
 };
 
@@ -256,18 +260,18 @@ export function limitOptions(
 }
 
 /** What the value of a setting is called in the help, which values there are, and the default. */
-interface Values<Value> extends Pick<Setting<Value>, "schema" | "fallback"> {
+interface Values<Value> extends Pick<Setting<Value>, "schema" | "fallback" | "manual"> {
   readonly value: string;
 }
 
 function row<Value>(
   path: string,
   name: string,
-  { value, schema, fallback }: Values<Value>,
+  { value, ...values }: Values<Value>,
   description: string,
 ): Setting<Value> {
   const variable = `KVS_${name.toUpperCase().replaceAll("-", "_")}`;
-  return { path, variable, flag: `--${name} <${value}>`, description, schema, fallback };
+  return { path, variable, flag: `--${name} <${value}>`, description, ...values };
 }
 
 function time(leastMs: number, fallback: number): Values<number> {

@@ -13,7 +13,9 @@ export const RESTORE_SETTINGS: { readonly [Name in keyof RestoreConfig]-?: Setti
     path: "restore.from",
     variable: "KVS_RESTORE_FROM",
     flag: "--restore-from <url>",
-    description: "restore from this backup target at startup if the data directory is empty",
+    description:
+      "restore from this target if the directory has no data; remove the setting afterwards",
+    manual: "backup.md#the-server-is-lost",
     schema: text(0, 4096),
     fallback: "",
   },
@@ -21,8 +23,7 @@ export const RESTORE_SETTINGS: { readonly [Name in keyof RestoreConfig]-?: Setti
     path: "restore.at",
     variable: "KVS_RESTORE_AT",
     flag: "--restore-at <time>",
-    description:
-      "point in time to restore to, such as 2026-03-01T12:00:00Z, instead of the latest commit",
+    description: "moment to restore, such as 2026-03-01T12:00:00Z; default: the newest",
     schema: text(0, 64),
     fallback: "",
   },

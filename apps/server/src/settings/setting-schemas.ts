@@ -149,6 +149,19 @@ function hintOn(value: unknown): string {
   return /\d,\d/.test(String(value)) ? "; use a decimal point, not a comma" : "";
 }
 
+const NO_DEFAULT: ReadonlySet<unknown> = new Set([undefined, false, ""]);
+
+/** Formats a setting's default as a user would type it. Returns `undefined` if it is off or empty. */
+export function formatDefault(setting: { flag: string; fallback: unknown }): string | undefined {
+  const { flag, fallback } = setting;
+  if (NO_DEFAULT.has(fallback)) return undefined;
+  if (typeof fallback === "number" && fallback > 0) {
+    if (flag.endsWith("<time>")) return showTime(fallback).replace(" ", "");
+    if (flag.endsWith("<size>")) return formatSize(fallback).replace(" ", "");
+  }
+  return String(fallback);
+}
+
 /** Formats a duration with a unit: `60 s`. */
 export function showTime(ms: number): string {
   if (ms > 86_400_000) return `${ms / 86_400_000} d`;

@@ -16,12 +16,12 @@ export interface TlsConfig {
 export const TLS_SETTINGS: {
   readonly [Name in keyof TlsConfig]-?: Setting<Required<TlsConfig>[Name]>;
 } = {
-  tlsCertificateFile: file(
-    "certificate",
-    "the server's certificate, followed by any intermediate certificates",
-  ),
+  tlsCertificateFile: file("certificate", "the server's certificate chain"),
   tlsKeyFile: file("key", "the server's private key, without a passphrase"),
-  tlsAuthorityFile: file("authority", "CAs that sign node and client certificates"),
+  tlsAuthorityFile: file(
+    "authority",
+    "certificate authorities (CAs); required for TLS in a cluster",
+  ),
   tlsRevokedFile: file("revoked", "certificate revocation lists"),
   tlsRequireClientCertificate: {
     path: "network.tls.require_client_certificate",

@@ -16,8 +16,8 @@ export const VERIFY_SETTINGS: { readonly [Name in keyof VerifyConfig]-?: Setting
     path: "verify.interval",
     variable: "KVS_VERIFY_INTERVAL",
     flag: "--verify-interval <time>",
-    description:
-      "time between verifications, which compare all copies and check pages and indexes; or off",
+    description: "time between verifications, or off; shorter after a run that missed a node",
+    manual: "verify.md#the-schedule",
     schema: z.transform((value: unknown, context) => {
       if (["off", "0"].includes(String(value))) return 0;
       const { data, error } = duration(1000, 366 * 86_400_000).safeParse(value);
@@ -32,7 +32,7 @@ export const VERIFY_SETTINGS: { readonly [Name in keyof VerifyConfig]-?: Setting
     path: "verify.rate",
     variable: "KVS_VERIFY_RATE",
     flag: "--verify-rate <size>",
-    description: "maximum bytes per second that each node reads during a scheduled verification",
+    description: "bytes per second that each node reads in a scheduled verification",
     schema: size(1 << 20, 2 ** 34),
     fallback: VERIFY_DEFAULTS.bytesPerSecond,
   },

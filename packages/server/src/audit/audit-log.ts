@@ -276,23 +276,11 @@ export class AuditLog extends ManyFields implements AuditSink {
   }
 
   addMetrics(metrics: Metrics): void {
-    const total = (name: string, help: string, read: () => number): void =>
-      metrics.total(`kvs_audit_${name}_total`, help, read);
-    total("records", "Requests and events that matched the audit rules.", () => this.#recordCount);
-    total(
-      "lost_records",
-      "Audit records that were dropped because the buffer was full.",
-      () => this.#lostCount,
-    );
-    total("write_failures", "Failed writes to the audit log.", () => this.#failureCount);
-    metrics.gauge(
-      "kvs_audit_queue_bytes",
-      "Audit records waiting to be written.",
-      () => this.#queueBytes,
-    );
-    metrics.gauge("kvs_audit_failing", "1 while the audit log cannot be written.", () =>
-      Number(this.#isFailing),
-    );
+    metrics.total("kvs_audit_records_total", () => this.#recordCount);
+    metrics.total("kvs_audit_lost_records_total", () => this.#lostCount);
+    metrics.total("kvs_audit_write_failures_total", () => this.#failureCount);
+    metrics.gauge("kvs_audit_queue_bytes", () => this.#queueBytes);
+    metrics.gauge("kvs_audit_failing", () => Number(this.#isFailing));
   }
 
   /** Writes what is queued and the record of the stop. Gives up after five seconds, and logs what is lost. */

@@ -1,4 +1,5 @@
 import { assert } from "@kvs/env/internal";
+import { type MetricName, metricHelp } from "./metric-table.ts";
 
 /**
  * The counters, gauges and histograms of a server, which `collect` reads as plain data.
@@ -12,38 +13,38 @@ export class Metrics {
   readonly #families = new Map<string, Family>();
 
   /** A number that only grows. Its name ends in `_total`. */
-  counter(name: string, help: string, labels: Labels = {}): Counter {
+  counter(name: MetricName, labels: Labels = {}): Counter {
     const counter = new Counter();
-    this.totals(name, help, () => [[labels, counter.value]]);
+    this.totals(name, () => [[labels, counter.value]]);
     return counter;
   }
 
   /** A counter whose value `read` returns. Its name ends in `_total`. */
-  total(name: string, help: string, read: () => number): void {
-    this.totals(name, help, () => [[{}, read()]]);
+  total(name: MetricName, read: () => number): void {
+    this.totals(name, () => [[{}, read()]]);
   }
 
   /** A counter whose series `read` returns. It is left out while it has none. */
-  totals(name: string, help: string, read: () => readonly Series[]): void {
+  totals(name: MetricName, read: () => readonly Series[]): void {
     assert(name.endsWith("_total"), "the name of a counter ends in _total");
-    this.#add({ name, help, type: "counter" }, () => read().map(valueSeriesOf));
+    this.#add({ name, type: "counter" }, () => read().map(valueSeriesOf));
   }
 
   /** A value that `read` returns at each scrape. */
-  gauge(name: string, help: string, read: () => number): void {
-    this.gauges(name, help, () => [[{}, read()]]);
+  gauge(name: MetricName, read: () => number): void {
+    this.gauges(name, () => [[{}, read()]]);
   }
 
   /** A gauge whose series `read` returns at each scrape. It is left out while it has none. */
-  gauges(name: string, help: string, read: () => readonly Series[]): void {
-    this.#add({ name, help, type: "gauge" }, () => read().map(valueSeriesOf));
+  gauges(name: MetricName, read: () => readonly Series[]): void {
+    this.#add({ name, type: "gauge" }, () => read().map(valueSeriesOf));
   }
 
   /** How often a value was at most each bound. */
   histogram(options: HistogramOptions): Histogram {
-    const { name, help, labels = {} } = options;
+    const { name, labels = {} } = options;
     const histogram = new Histogram(options.bounds);
-    this.#add({ name, help, type: "histogram" }, () => [histogram.read(labels)]);
+    this.#add({ name, type: "histogram" }, () => [histogram.read(labels)]);
     return histogram;
   }
 
@@ -65,8 +66,12 @@ export class Metrics {
     return formatMetrics(this.collect());
   }
 
-  #add(kind: Omit<MetricFamily, "series">, read: Family["readers"][number]): void {
-    const family = this.#families.get(kind.name) ?? { ...kind, readers: [] };
+  #add(kind: { name: MetricName; type: Family["type"] }, read: Family["readers"][number]): void {
+    const family = this.#families.get(kind.name) ?? {
+      ...kind,
+      help: metricHelp(kind.name),
+      readers: [],
+    };
     assert(family.type === kind.type, "a name stands for one type of metric");
     family.readers.push(read);
     this.#families.set(kind.name, family);
@@ -105,8 +110,7 @@ interface Family extends Omit<MetricFamily, "series"> {
 }
 
 export interface HistogramOptions {
-  readonly name: string;
-  readonly help: string;
+  readonly name: MetricName;
   /** Upper bounds of the buckets, ascending. */
   readonly bounds: readonly number[];
   readonly labels?: Labels;

@@ -11,6 +11,7 @@ export { parseAuditRules } from "../audit/audit-rules.ts";
 export { readAudit } from "../audit/read-audit.ts";
 export { matchesAuditFilter } from "../audit/search-audit.ts";
 export { type AuditVerdict, verifyAudit } from "../audit/verify-audit.ts";
+export { type MetricName, metricHelp } from "../base/metric-table.ts";
 export { networkFault } from "../base/networks.ts";
 export { DEFAULT_LIMITS } from "../base/server-limits.ts";
 export { parseOrigin } from "../base/web-origins.ts";

@@ -7,20 +7,17 @@ export class GatewayMetrics {
   readonly failedConnections: Counter;
   openCount = 0;
   readonly #registry: Metrics;
-  readonly #prefix: string;
+  readonly #prefix: `kvs_${string}`;
   /** A command has series from its first use on: most of them are never used. */
   readonly #commands = new Map<string, { readonly seconds: Histogram; readonly failed: Counter }>();
 
   constructor(registry: Metrics, name: string) {
-    const prefix = `kvs_${name}`;
+    const prefix = `kvs_${name}` as const;
     this.#registry = registry;
     this.#prefix = prefix;
-    registry.gauge(`${prefix}_connections`, "Open connections.", () => this.openCount);
-    this.connections = registry.counter(`${prefix}_connections_total`, "Connections accepted.");
-    this.failedConnections = registry.counter(
-      `${prefix}_connections_failed_total`,
-      "Connections that the server closed because of a client error or timeout.",
-    );
+    registry.gauge(`${prefix}_connections`, () => this.openCount);
+    this.connections = registry.counter(`${prefix}_connections_total`);
+    this.failedConnections = registry.counter(`${prefix}_connections_failed_total`);
   }
 
   command(command: string, tookMs: number, isFailed: boolean): void {
@@ -29,12 +26,11 @@ export class GatewayMetrics {
       const labels = { command };
       const seconds = this.#registry.histogram({
         name: `${this.#prefix}_command_duration_seconds`,
-        help: "Time from the arrival of a command to its response.",
         bounds: SECONDS_BOUNDS,
         labels,
       });
-      const name = `${this.#prefix}_commands_failed_total`;
-      series = { seconds, failed: this.#registry.counter(name, "Commands that failed.", labels) };
+      const name = `${this.#prefix}_commands_failed_total` as const;
+      series = { seconds, failed: this.#registry.counter(name, labels) };
       this.#commands.set(command, series);
     }
     series.seconds.observe(tookMs / 1000);

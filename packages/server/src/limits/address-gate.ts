@@ -89,22 +89,14 @@ export class AddressGate {
     this.#proxies = new TrustedProxies(rules.proxies ?? []);
     this.#socketsMax = connections === 0 ? Infinity : connections + SPARE_SOCKETS;
     const counter = (reason: Reason): Counter =>
-      metrics.counter(
-        "kvs_sockets_refused_total",
-        "Connections that were refused before any data was read.",
-        { reason },
-      );
+      metrics.counter("kvs_sockets_refused_total", { reason });
     this.#refused = {
       denied: counter("denied"),
       unlisted: counter("unlisted"),
       connections: counter("connections"),
       logins: counter("logins"),
     };
-    metrics.gauge(
-      "kvs_nodes_refused",
-      "Other cluster nodes whose address is blocked by network.allow or network.deny.",
-      () => new Set(this.#cutOff().map(({ name }) => name)).size,
-    );
+    metrics.gauge("kvs_nodes_refused", () => new Set(this.#cutOff().map(({ name }) => name)).size);
     this.#requireNodes();
   }
 

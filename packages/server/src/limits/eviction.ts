@@ -58,14 +58,10 @@ export class Eviction {
 
   constructor(deps: EvictionDependencies) {
     this.#deps = deps;
-    this.#count = deps.metrics.counter(
-      "kvs_memory_evictions_total",
-      "Times that a tenant or account was disconnected because the process was about to run out of memory.",
-    );
+    this.#count = deps.metrics.counter("kvs_memory_evictions_total");
     const { memory, clock } = deps.environment;
     deps.metrics.gauge(
       "kvs_memory_lockouts",
-      "Tenants and accounts that currently cannot connect because they were evicted.",
       () =>
         [...this.#lockouts.values()].filter(({ untilMs }) => untilMs > clock.monotonicMs()).length,
     );

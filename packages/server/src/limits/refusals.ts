@@ -27,17 +27,13 @@ export class Refusals {
   #last: { readonly excess: Excess; readonly error: KvsError } | undefined;
 
   constructor(metrics: Metrics) {
-    const help = "Requests and connections that were refused with RATE_LIMITED.";
     for (const scope of ["caller", "address", "tenant"]) {
       for (const limit of ["requests", "bytes", "connections"]) {
-        const counter = metrics.counter("kvs_rate_limited_total", help, { scope, limit });
+        const counter = metrics.counter("kvs_rate_limited_total", { scope, limit });
         this.#counters.set(`${scope} ${limit}`, counter);
       }
     }
-    this.delayed = metrics.counter(
-      "kvs_rate_delayed_total",
-      "Requests in transactions and cursors that were delayed by a rate limit.",
-    );
+    this.delayed = metrics.counter("kvs_rate_delayed_total");
   }
 
   count({ scope, limit }: Pick<Excess, "scope" | "limit">): void {

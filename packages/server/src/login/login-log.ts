@@ -45,11 +45,9 @@ export class LoginLog {
   }
 
   addMetrics(registry: Metrics): void {
-    registry.total("kvs_logins_total", "Logins that succeeded.", () => this.#acceptedCount);
-    registry.total("kvs_logins_refused_total", "Logins that failed.", () => this.#refusedCount);
-    const help =
-      "Logins that were rate limited because earlier logins from the same address had failed.";
-    registry.total("kvs_logins_throttled_total", help, () => this.#throttledCount);
+    registry.total("kvs_logins_total", () => this.#acceptedCount);
+    registry.total("kvs_logins_refused_total", () => this.#refusedCount);
+    registry.total("kvs_logins_throttled_total", () => this.#throttledCount);
   }
 
   /** @param outcome `ok`, or the code with which the caller was turned away although it is known. */

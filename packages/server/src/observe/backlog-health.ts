@@ -30,9 +30,7 @@ export function backlogService(role: NodeRole, trace: Trace): Service {
       return { name: "backlog", check: monitor.isWarning ? "warn" : "ok", details };
     },
     addMetrics: (registry) => {
-      const help =
-        "How long the oldest write has been waiting for this node to apply earlier ones.";
-      registry.gauge("kvs_cluster_backlog_seconds", help, seconds);
+      registry.gauge("kvs_cluster_backlog_seconds", seconds);
     },
   };
 }

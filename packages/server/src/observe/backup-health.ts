@@ -1,6 +1,7 @@
 import { type Clock } from "@kvs/env";
 import type { NodeBackupStatus } from "../backup/node-backup.ts";
 import { type CheckStatus } from "../base/check-status.ts";
+import { type MetricName } from "../base/metric-table.ts";
 import { type Metrics } from "../base/metrics.ts";
 import { IDLE_SERVICE, type Service } from "../base/service.ts";
 import { type NodeRole } from "../nodes/node-role.ts";
@@ -65,38 +66,16 @@ export function reportBackup(status: NodeBackupStatus, nowMs: number): BackupRep
 }
 
 function addBackupMetrics(registry: Metrics, clock: Clock, role: NodeRole): void {
-  const gauge = (
-    name: string,
-    help: string,
-    read: (report: BackupReport) => number | undefined,
-  ): void =>
-    registry.gauges(`kvs_backup_${name}`, help, () => {
+  const gauge = (name: MetricName, read: (report: BackupReport) => number | undefined): void =>
+    registry.gauges(name, () => {
       const status = role.backupStatus();
       return status === undefined ? [] : [[{}, read(reportBackup(status, clock.wallMs())) ?? NaN]];
     });
-  gauge("failing", "Whether the backup is failing, is lagging or has a gap: 1 or 0.", ({ check }) =>
-    Number(check !== "ok"),
-  );
-  gauge(
-    "held_bytes",
-    "Size of the log that this node retains for upload to the backup target.",
-    ({ health }) => health.held_bytes,
-  );
-  gauge(
-    "lag_seconds",
-    "Age of the oldest commit that is not yet in the backup target; NaN unless this node is the leader.",
-    ({ health }) => health.lag_seconds,
-  );
-  gauge(
-    "full_age_seconds",
-    "Age of the newest full backup; NaN if there is none, or if this node is not the leader.",
-    ({ health }) => health.full_backup_age_seconds,
-  );
-  gauge(
-    "proof_age_seconds",
-    "Time since a test restore last matched the source; NaN if none has, or if this node is not the leader.",
-    ({ health }) => health.proof_age_seconds,
-  );
+  gauge("kvs_backup_failing", ({ check }) => Number(check !== "ok"));
+  gauge("kvs_backup_held_bytes", ({ health }) => health.held_bytes);
+  gauge("kvs_backup_lag_seconds", ({ health }) => health.lag_seconds);
+  gauge("kvs_backup_full_age_seconds", ({ health }) => health.full_backup_age_seconds);
+  gauge("kvs_backup_proof_age_seconds", ({ health }) => health.proof_age_seconds);
 }
 
 function secondsOf(ms: number): number {

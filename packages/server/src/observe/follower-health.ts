@@ -72,26 +72,8 @@ function replicationOf(status: FollowerStatus): ReplicationStatus {
 }
 
 function addFollowerMetrics(registry: Metrics, status: () => FollowerStatus): void {
-  const gauge = (name: string, help: string, read: () => number): void =>
-    registry.gauge(`kvs_follower_${name}`, help, read);
-  gauge(
-    "failing",
-    "Whether this standby node or read replica is lagging or receives no commits: 1 or 0.",
-    () => Number(replicationOf(status()) !== "healthy"),
-  );
-  gauge(
-    "lag_seconds",
-    "Maximum staleness of the data on this standby node or read replica; NaN while it has no data.",
-    () => (status().lagMs ?? NaN) / 1000,
-  );
-  gauge(
-    "version",
-    "Version of the newest commit on this standby node or read replica.",
-    () => status().version,
-  );
-  gauge(
-    "source_version",
-    "Version of the newest commit on the source that this node replicates from.",
-    () => status().sourceVersion,
-  );
+  registry.gauge("kvs_follower_failing", () => Number(replicationOf(status()) !== "healthy"));
+  registry.gauge("kvs_follower_lag_seconds", () => (status().lagMs ?? NaN) / 1000);
+  registry.gauge("kvs_follower_version", () => status().version);
+  registry.gauge("kvs_follower_source_version", () => status().sourceVersion);
 }

@@ -37,13 +37,11 @@ export function queueMetricsService(clock: Clock, node: Leader | undefined): Ser
   return {
     ...IDLE_SERVICE,
     addMetrics(registry) {
-      registry.gauges("kvs_queue_jobs", "Jobs in all queues, as last counted by the leader.", () =>
+      registry.gauges("kvs_queue_jobs", () =>
         read().flatMap((stats) => STATES.map((state) => [{ state }, stats[state]] as const)),
       );
-      registry.gauges(
-        "kvs_queue_oldest_seconds",
-        "Longest time that a ready job has been waiting for a worker, as last measured by the leader.",
-        () => read().map(({ oldestMs }) => [{}, oldestMs / 1000]),
+      registry.gauges("kvs_queue_oldest_seconds", () =>
+        read().map(({ oldestMs }) => [{}, oldestMs / 1000]),
       );
     },
     sweep(nowMs) {

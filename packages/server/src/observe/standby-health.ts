@@ -41,14 +41,6 @@ function reportStandby(
 }
 
 function addStandbyMetrics(registry: Metrics, status: () => StandbyStatus): void {
-  registry.gauge(
-    "kvs_standby_role",
-    "Role of this node's site: 0 primary, 1 fenced, 2 standby.",
-    () => ["primary", "fenced", "standby"].indexOf(status().role),
-  );
-  registry.gauge(
-    "kvs_standby_failing",
-    'Whether the health check "standby" reports a warning: 1 or 0.',
-    () => Number(reportStandby(status())?.check === "warn"),
-  );
+  registry.gauge("kvs_standby_role", () => ["primary", "fenced", "standby"].indexOf(status().role));
+  registry.gauge("kvs_standby_failing", () => Number(reportStandby(status())?.check === "warn"));
 }

@@ -65,34 +65,18 @@ function healthOf(verifier: Verifier): VerifyHealth {
 }
 
 function addVerifyMetrics(registry: Metrics, verifier: Verifier): void {
-  registry.gauges(
-    "kvs_verify_verdict",
-    "Whether the last verification ended with this verdict: 1 or 0.",
-    () =>
-      ["ok", "failed", "incomplete"].map((verdict) => [
-        { verdict },
-        Number(healthOf(verifier).verdict === verdict),
-      ]),
+  registry.gauges("kvs_verify_verdict", () =>
+    ["ok", "failed", "incomplete"].map((verdict) => [
+      { verdict },
+      Number(healthOf(verifier).verdict === verdict),
+    ]),
   );
   registry.gauge(
     "kvs_verify_last_timestamp_seconds",
-    "When the last verification ended; 0 before the first.",
     () => (healthOf(verifier).ended_ms ?? 0) / 1000,
   );
-  registry.gauge(
-    "kvs_verify_interval_seconds",
-    "Time between scheduled verifications; 0 if they are off.",
-    () => verifier.settings.intervalMs / 1000,
-  );
-  registry.gauge("kvs_verify_running", "Whether a verification is running: 1 or 0.", () =>
-    Number(healthOf(verifier).running),
-  );
-  registry.gauge("kvs_node_quarantined", "Whether this node is quarantined: 1 or 0.", () =>
-    Number(verifier.isQuarantined),
-  );
-  registry.gauge(
-    "kvs_node_damaged",
-    "Whether this node has detected damage in its store: 1 or 0.",
-    () => Number(verifier.isDamaged),
-  );
+  registry.gauge("kvs_verify_interval_seconds", () => verifier.settings.intervalMs / 1000);
+  registry.gauge("kvs_verify_running", () => Number(healthOf(verifier).running));
+  registry.gauge("kvs_node_quarantined", () => Number(verifier.isQuarantined));
+  registry.gauge("kvs_node_damaged", () => Number(verifier.isDamaged));
 }

@@ -5,7 +5,6 @@ import {
   type HttpResponse,
   type Listener,
   ManyFields,
-  POOLS,
   type ProxiedClient,
   type Timer,
   TurnBudget,
@@ -732,37 +731,26 @@ export class Server extends ManyFields implements AsyncDisposable {
 
   #addGauges(): void {
     const { registry } = this.#metrics;
-    registry.gauge("kvs_connections", "Open connections.", () => this.#clients.size);
+    registry.gauge("kvs_connections", () => this.#clients.size);
     registry.total(
       "kvs_connections_silent_total",
-      "Connections closed because they were idle, or did not complete the handshake in time.",
       () => (this.#listener?.silentCount ?? 0) + this.#metrics.silentConnections,
     );
-    registry.gauge("kvs_databases", "Open databases.", () => this.#databases.count);
-    registry.gauge(
-      "kvs_requests_waiting",
-      "Requests waiting for a database.",
-      () => this.#admission.requests,
-    );
-    registry.gauge(
-      "kvs_requests_waiting_bytes",
-      "Size of the requests waiting for a database.",
-      () => this.#admission.bytes,
-    );
+    registry.gauge("kvs_databases", () => this.#databases.count);
+    registry.gauge("kvs_requests_waiting", () => this.#admission.requests);
+    registry.gauge("kvs_requests_waiting_bytes", () => this.#admission.bytes);
     const { memory } = this.#environment;
     if (memory !== undefined) {
-      const gauge = (name: string, help: string, read: () => number): void =>
-        registry.gauge(`kvs_memory_${name}`, help, read);
-      gauge("limit_bytes", "Limit on the total memory for requests.", () => memory.limitBytes);
-      registry.gauge(...POOLS.requests.metric!, () => memory.usedBytes);
-      gauge("waiting", "Requests waiting for memory.", () => memory.waitingCount);
+      registry.gauge("kvs_memory_limit_bytes", () => memory.limitBytes);
+      registry.gauge("kvs_memory_used_bytes", () => memory.usedBytes);
+      registry.gauge("kvs_memory_waiting", () => memory.waitingCount);
     }
-    registry.gauge("kvs_cursors", "Open cursors.", () => {
+    registry.gauge("kvs_cursors", () => {
       let count = 0;
       for (const client of this.#clients.values()) count += client.cursorCount;
       return count;
     });
-    registry.gauge("kvs_client_transactions", "Transactions that clients have open.", () => {
+    registry.gauge("kvs_client_transactions", () => {
       let count = 0;
       for (const client of this.#clients.values()) count += client.transactionCount;
       return count;

@@ -179,29 +179,18 @@ export class TlsListener {
   #addMetrics(): void {
     const { registry, tls } = this.#deps;
     const counts = this.#counts;
-    registry.gauge(
-      "kvs_tls_certificate_expiry_timestamp_seconds",
-      "When the server's certificate or its authority expires, in Unix time.",
-      () => Math.floor(tls.credentials.identity.chain.expiresAtMs / 1000),
+    registry.gauge("kvs_tls_certificate_expiry_timestamp_seconds", () =>
+      Math.floor(tls.credentials.identity.chain.expiresAtMs / 1000),
     );
     registry.gauge(
       "kvs_tls_plain_connections",
-      "Open client connections without TLS.",
       () =>
         [...this.#clients.values()].filter(({ connection }) => connection.isEncrypted !== true)
           .length,
     );
-    registry.total("kvs_tls_reloads_total", "Reloads of the TLS files.", () => counts.renewed);
-    registry.total(
-      "kvs_tls_reload_failures_total",
-      "TLS reloads that failed because a file was unusable.",
-      () => counts["not-renewed"],
-    );
-    registry.total(
-      "kvs_tls_refusals_total",
-      "Peers that were refused or disconnected because of their certificate.",
-      () => counts.refused,
-    );
+    registry.total("kvs_tls_reloads_total", () => counts.renewed);
+    registry.total("kvs_tls_reload_failures_total", () => counts["not-renewed"]);
+    registry.total("kvs_tls_refusals_total", () => counts.refused);
   }
 }
 
