@@ -2,7 +2,7 @@ import { type Finding } from "./finding.ts";
 import { type SourceTree } from "./source-tree.ts";
 
 /** The manual must stay short enough to read, so new text has to replace old text. */
-const MANUAL_MAX_WORDS = 183_000;
+const MANUAL_MAX_WORDS = 171_000;
 
 /** The Markdown files under `docs/` together have at most `maxWords` words. */
 export function checkManualSize(tree: SourceTree, maxWords: number = MANUAL_MAX_WORDS): Finding[] {

@@ -254,7 +254,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     path: "storage.page_size",
     variable: "KVS_PAGE_SIZE",
     flag: "--page-size <size>",
-    description: "no other value is supported",
+    description: "page size; only the default is supported",
     schema: size(4096, 4096),
     fallback: 4096,
   },

@@ -226,8 +226,7 @@ export interface Collection<T extends object, Id = string> extends CollectionRul
   delete(id: Id, options?: DocumentCondition): Promise<boolean>;
   /**
    * Removes the collection with its documents, indexes and options. The next write creates it
-   * again. A drop is normally one commit, and the space is freed afterwards. docs/api.md says when
-   * the documents are removed in batches instead.
+   * again. A drop is one commit, and the space is freed afterwards.
    *
    * @returns Whether the collection existed.
    * @throws {KvsError} `BAD_OPTION` within a transaction.
