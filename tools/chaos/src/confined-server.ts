@@ -7,6 +7,11 @@ import { type ScenarioContext } from "./scenario.ts";
 const MIB: number = 1 << 20;
 /** What the server's process may use in all; without a control group, what its peak is compared with. */
 const LIMIT_BYTES: number = 512 * MIB;
+/** What the manual says that the network thread adds. Requests have the same memory with and without it. */
+const THREAD_BYTES: number = 80 * MIB;
+/** For the description of a scenario whose rounds follow `hasNetworkThreadIn`. */
+export const ROUND_TEXT =
+  "a round is one server with 512 MB, or in every second round with a network thread and 592 MB";
 /** A load that takes longer hangs. */
 export const LOAD_MS = 280_000;
 /** How long others may wait for a small request meanwhile, at full size: a busy machine keeps no time. */
@@ -37,6 +42,13 @@ export interface ConfinedServerOptions {
   readonly flags: readonly string[];
   /** Instead of `SERVER_MAIN`. */
   readonly main?: string | undefined;
+  /** Default: false, as for every server with less than 1 GB. */
+  readonly hasNetworkThread?: boolean;
+}
+
+/** Servers ship with and without the network thread, so the rounds of a scenario alternate. */
+export function hasNetworkThreadIn(round: number): boolean {
+  return round % 2 === 1;
 }
 
 /** A server with 512 MB: in a control group where one can be made, and else with the heap that it would have there. */
@@ -45,13 +57,14 @@ export class ConfinedServer {
   /** Resolves when the process has ended. */
   readonly ended: Promise<void>;
   hasEnded = false;
-  readonly #isInGroup: boolean;
+  /** What the peak is compared with. Absent if a control group enforces the limit. */
+  readonly #peakLimitBytes: number | undefined;
   readonly #timer: NodeJS.Timeout;
   #peakBytes = 0;
 
-  private constructor(process: ServerProcess, isInGroup: boolean) {
+  private constructor(process: ServerProcess, peakLimitBytes: number | undefined) {
     this.process = process;
-    this.#isInGroup = isInGroup;
+    this.#peakLimitBytes = peakLimitBytes;
     // The peak is read often, because nothing tells of it once the process has ended.
     this.#timer = setInterval(() => this.#readPeak(), LOOK_MS);
     this.ended = process.ended.then(() => {
@@ -62,20 +75,22 @@ export class ConfinedServer {
 
   static async start(
     { sandbox, progress }: Pick<ScenarioContext, "sandbox" | "progress">,
-    { folder, size, flags, main = SERVER_MAIN }: ConfinedServerOptions,
+    { folder, size, flags, main = SERVER_MAIN, hasNetworkThread = false }: ConfinedServerOptions,
   ): Promise<ConfinedServer> {
-    const group = MemoryGroup.create(sandbox, LIMIT_BYTES);
+    const limitBytes = LIMIT_BYTES + (hasNetworkThread ? THREAD_BYTES : 0);
+    const group = MemoryGroup.create(sandbox, limitBytes);
     if (group === undefined) progress("no control group can be made: only the peak is measured");
     const heapMib = LIMIT_BYTES / MIB / 2; // what V8 takes of so much memory
     const heap = group === undefined ? [`--max-old-space-size=${heapMib}`] : [];
-    const memory = ["--memory", "0", "--total-memory", String(LIMIT_BYTES)];
+    const memory = ["--memory", "0", "--total-memory", String(limitBytes)];
+    const thread = ["--network-thread", hasNetworkThread ? "on" : "off"];
     const process = await ServerProcess.start({
       dataDir: sandbox.makeFolder(folder),
       program: ["--max-semi-space-size=16", ...heap, main],
       ...(group !== undefined && { through: group.command }),
-      flags: [...memory, "--wal-segment-size", "64MB", ...TIME_FLAGS[size], ...flags],
+      flags: [...memory, ...thread, "--wal-segment-size", "64MB", ...TIME_FLAGS[size], ...flags],
     });
-    return new ConfinedServer(process, group !== undefined);
+    return new ConfinedServer(process, group === undefined ? limitBytes : undefined);
   }
 
   /** The most memory that the process has had so far. */
@@ -92,7 +107,7 @@ export class ConfinedServer {
   async violation(): Promise<string | undefined> {
     await Promise.race([this.ended, wait(END_MS)]); // connections break before the process is gone
     if (this.hasEnded) return `the server ended: ${causeOf((await this.process.ended).stderr)}`;
-    const isBeyond = !this.#isInGroup && this.#peakBytes > LIMIT_BYTES;
+    const isBeyond = this.#peakBytes > (this.#peakLimitBytes ?? Infinity);
     return isBeyond ? `the server used ${this.peakMb} MB` : undefined;
   }
 

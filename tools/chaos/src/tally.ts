@@ -15,3 +15,8 @@ export function emptyTally(): Tally {
 export function note({ counts }: Tally, name: string, count = 1): void {
   counts[name] = (counts[name] ?? 0) + count;
 }
+
+/** Keeps the highest of the values that the rounds report under a name. */
+export function noteHighest({ counts }: Tally, name: string, value: number): void {
+  counts[name] = Math.max(counts[name] ?? 0, value);
+}

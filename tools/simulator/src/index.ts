@@ -4,5 +4,7 @@ export { ClusterNotes } from "./scenarios/cluster/cluster-notes.ts";
 export { findDifference, rowsOf } from "./scenarios/cluster/replica-rows.ts";
 export { takeStep } from "./scenarios/cluster/worker.ts";
 export { type Workload } from "./scenarios/cluster/workload.ts";
+export { HotKeys } from "./scenarios/cluster/workloads/hot-keys.ts";
+export { HotTransactions } from "./scenarios/cluster/workloads/hot-transactions.ts";
 export { createWorkloads } from "./scenarios/cluster/workloads/workloads.ts";
 export { Model, keepsFewChanges } from "./scenarios/model/model.ts";

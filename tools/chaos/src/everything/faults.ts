@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as wait } from "node:timers/promises";
 import { type Random, pick } from "@kvs/env/internal";
 import { versionOfMoment } from "@kvs/protocol/internal";
-import { type Tally } from "../tally.ts";
+import { type Tally, note } from "../tally.ts";
 import { type Load } from "./load.ts";
 import { type Machine, type Program } from "./machine.ts";
 import { type Sites } from "./sites.ts";
@@ -15,6 +15,7 @@ const FULL = /DISK_FULL|disk is full/;
 const SLOW_SYNCS_MS = [150, 600];
 /** A leader whose syncs take this long hands over to another voter. */
 const HUNG_SYNC_MS = 3000;
+const SLOW_READS_MS = [2, 20];
 
 /** Something that happens while clients work. It also mends what it has broken. */
 export interface Fault {
@@ -40,6 +41,7 @@ export const FAULTS: readonly Fault[] = [
   { name: "clock jump", play: jumpClock },
   { name: "full disk", play: fillDisk },
   { name: "slow disk", play: slowDisks },
+  { name: "slow reads", play: slowReads },
 ];
 
 /** Follows docs/operating/upgrade.md: one node at a time, followers first and the leader last. */
@@ -103,16 +105,16 @@ async function jumpClock(stage: Stage): Promise<string> {
   const { sites, holdMs } = stage;
   const victim = await drawVictim(stage);
   const jumpMs = JUMP_FACTOR * holdMs;
-  await victim.setClock(jumpMs);
+  await victim.distort({ clockOffsetMs: jumpMs });
   await using operator = await sites.connect();
   await until("a leader's versions follow its wrong clock", async () => {
     const wanted = versionOfMoment(new Date(Date.now() + jumpMs / 2));
     const { version } = await operator.kv.put("mark", true);
     return version > wanted || (await sites.findLeader()) !== victim;
   });
-  for (const offsetMs of [-jumpMs, 0]) {
+  for (const clockOffsetMs of [-jumpMs, 0]) {
     await wait(holdMs / 2);
-    await victim.setClock(offsetMs);
+    await victim.distort({ clockOffsetMs });
   }
   return `${victim.name} by ±${jumpMs} ms`;
 }
@@ -149,6 +151,26 @@ async function slowDisks(stage: Stage): Promise<string> {
   await wait(holdMs);
   await Promise.all(victims.map((victim) => victim.delaySyncs(0)));
   return `${namesOf(victims)} by ${delayMs} ms`;
+}
+
+/** One node or all read slowly, as from a network volume. The fault lasts until each of them has had to read. */
+async function slowReads(stage: Stage): Promise<string> {
+  const { sites, random, tally, holdMs } = stage;
+  const victims = random.chance(0.5) ? sites.machines : [await drawVictim(stage)];
+  const readDelayMs = pick(random, SLOW_READS_MS);
+  await Promise.all(
+    victims.map(async (victim) => {
+      const before = await victim.distort({ readDelayMs });
+      const count = await until(`${victim.name} reads from its disk`, async () => {
+        await wait(holdMs);
+        const { delayedReads } = await victim.distort({ readDelayMs });
+        return delayedReads > before.delayedReads && delayedReads - before.delayedReads;
+      });
+      await victim.distort({});
+      note(tally, "delayed reads", count);
+    }),
+  );
+  return `${namesOf(victims)} by ${readDelayMs} ms`;
 }
 
 /** The leader in half of the cases, and else any other node. */

@@ -6,6 +6,8 @@ import {
   ClusterClient,
   ClusterHistory,
   ClusterNotes,
+  HotKeys,
+  HotTransactions,
   Model,
   type Workload,
   createWorkloads,
@@ -14,6 +16,9 @@ import {
 } from "@kvs/simulator-tool";
 import { KNOBS, nowMicros } from "../cluster/round.ts";
 import { type Tally, note } from "../tally.ts";
+import { Drops } from "./drops.ts";
+import { Joins } from "./joins.ts";
+import { Schedules } from "./schedules.ts";
 import { type Slot } from "./slots.ts";
 import { type Sites } from "./sites.ts";
 import { until } from "./until.ts";
@@ -36,6 +41,12 @@ interface LoadOptions {
   readonly hasModel: boolean;
 }
 
+/** What differs between the clients of a round. */
+type OwnDependencies = Omit<
+  ConstructorParameters<typeof ClusterClient>[0],
+  "environment" | "notes" | "knobs" | "random"
+>;
+
 /** Clients that share their workloads. */
 interface Group {
   /** The name under which their steps are counted. */
@@ -46,7 +57,7 @@ interface Group {
 
 /**
  * The clients of one round. Two tenants run the model. The administrator runs the workloads whose history is recorded, because
- * those prepare transactions, which no tenant may.
+ * those prepare transactions, which no tenant may. The administrator also runs hot rows, joins, schedules and drops.
  */
 export class Load implements AsyncDisposable {
   readonly history: ClusterHistory = new ClusterHistory(nowMicros);
@@ -75,7 +86,9 @@ export class Load implements AsyncDisposable {
         hooks: { probe },
       },
       ({ code, outcome }) =>
-        this.hasSwitched && code === "SESSION_EXPIRED" && outcome === "unknown",
+        (this.hasSwitched && code === "SESSION_EXPIRED" && outcome === "unknown") ||
+        // A node of the earlier release refuses the requests that are new, such as increments.
+        (!options.hasModel && code === "PROTOCOL_UNKNOWN_CODE" && outcome === "none"),
     );
   }
 
@@ -90,6 +103,18 @@ export class Load implements AsyncDisposable {
       workloads: createWorkloads(`round-${tally.rounds}`),
     });
     if (!hasModel) return;
+    const features = {
+      "hot keys": new HotKeys(),
+      "hot transactions": new HotTransactions(),
+      joins: new Joins(),
+      schedules: new Schedules(),
+      drops: new Drops(),
+    };
+    // Their steps differ much in length, so in one group the slowest would displace the others.
+    for (const [name, workload] of Object.entries(features)) {
+      const clients = [direct, spread].map((database) => this.#clientOf({ database, history }));
+      this.#groups.push({ name: `steps of ${name}`, clients, workloads: [workload] });
+    }
     const [own, twin] = await Promise.all(
       slot.tenants.map((user) => this.#connect(user, { user })),
     );
@@ -180,22 +205,18 @@ export class Load implements AsyncDisposable {
     return database;
   }
 
-  #clientsOf(
-    own: Omit<
-      ConstructorParameters<typeof ClusterClient>[0],
-      "environment" | "notes" | "knobs" | "random"
-    >,
-  ): ClusterClient[] {
+  #clientsOf(own: OwnDependencies): ClusterClient[] {
+    return Array.from({ length: CLIENTS_PER_CONNECTION }, () => this.#clientOf(own));
+  }
+
+  #clientOf(own: OwnDependencies): ClusterClient {
     const { random } = this.#options;
-    const shared = { environment: this.#environment, notes: this.#notes, knobs: KNOBS };
-    return Array.from(
-      { length: CLIENTS_PER_CONNECTION },
-      () =>
-        new ClusterClient({
-          ...shared,
-          ...own,
-          random: random.split(`client-${random.nextUint32()}`),
-        }),
-    );
+    return new ClusterClient({
+      environment: this.#environment,
+      notes: this.#notes,
+      knobs: KNOBS,
+      ...own,
+      random: random.split(`client-${random.nextUint32()}`),
+    });
   }
 }

@@ -5,7 +5,7 @@ import { LOOPBACK } from "../cluster/delaying-proxy.ts";
 import { FullDisk } from "../full-disk.ts";
 import { type Sandbox } from "../sandbox.ts";
 import { type Sample } from "./levels.ts";
-import type { PreloadSettings, Reading } from "./preload.ts";
+import type { Distortions, PreloadSettings, Reading } from "./preload.ts";
 import { until } from "./until.ts";
 
 /** Room for the data twice, as a new copy needs it, and for the logs. */
@@ -25,6 +25,7 @@ interface MachineOptions {
   readonly port: number;
   readonly proxyPorts: PreloadSettings["proxyPorts"];
   readonly program: Program;
+  readonly hasNetworkThread: boolean;
   readonly onViolation: (text: string) => void;
 }
 
@@ -52,7 +53,11 @@ export class Machine {
     this.#sandbox = sandbox;
     this.#options = options;
     const stem = join(sandbox.folder, name);
-    this.#settings = { proxyPorts, clockFile: `${stem}.clock`, readingFile: `${stem}.reading` };
+    this.#settings = {
+      proxyPorts,
+      distortionsFile: `${stem}.distortions`,
+      readingFile: `${stem}.reading`,
+    };
     this.#syncsFile = `${stem}.syncs`;
   }
 
@@ -72,8 +77,7 @@ export class Machine {
         `--node-id=${name}`,
         `--node-address=${this.address}`,
         `--log-dir=${logs}`,
-        // The preloaded file does not reach the sockets of another thread.
-        "--network-thread=off",
+        `--network-thread=${this.#options.hasNetworkThread ? "on" : "off"}`,
         ...flags,
       ],
       spawned: (child) => void child.ended.then(this.#sandbox.later(() => child.signal("SIGKILL"))),
@@ -95,11 +99,11 @@ export class Machine {
     this.#process!.signal(signal);
   }
 
-  /** Makes the wall clock of the running process wrong by so much. */
-  async setClock(offsetMs: number): Promise<Reading> {
-    const { clockFile, readingFile } = this.#settings;
+  /** Replaces the distortions of the running process. Those that are not given end. */
+  async distort(distortions: Distortions): Promise<Reading> {
+    const { distortionsFile, readingFile } = this.#settings;
     await rm(readingFile, { force: true });
-    await writeFile(clockFile, String(offsetMs));
+    await writeFile(distortionsFile, JSON.stringify(distortions));
     this.#process!.signal("SIGUSR2");
     const text = await until(`${this.name} takes a signal`, () => readFile(readingFile, "utf8"));
     return JSON.parse(text) as Reading;
@@ -110,12 +114,12 @@ export class Machine {
     return writeFile(this.#syncsFile, String(delayMs));
   }
 
-  /** What the server holds at the moment. Its clock is right afterwards. */
+  /** What the server holds at the moment. Its distortions end. */
   async sample(): Promise<Sample> {
-    const reading = await this.setClock(0);
+    const { liveBytes, residentBytes } = await this.distort({});
     const { blocks, bfree, bsize } = await statfs(this.folder);
     const { length: descriptors } = await readdir(`/proc/${this.#process!.pid}/fd`);
-    return { ...reading, descriptors, diskBytes: (blocks - bfree) * bsize };
+    return { liveBytes, residentBytes, descriptors, diskBytes: (blocks - bfree) * bsize };
   }
 
   /** How many lines in the log of the running process match. */

@@ -14,6 +14,8 @@ import { Machine, type Program } from "./machine.ts";
 import { until } from "./until.ts";
 
 const NAMES = ["e1", "e2", "e3", "w1", "r1"];
+/** The others have a network thread. Leadership moves, so the faults meet leaders and followers of both kinds. */
+const WITHOUT_NETWORK_THREAD = "e2";
 const ADMIN = "root";
 const HEALTH_TIMEOUT_MS = 5000;
 const CHANGE_LOG_BYTES: number = 8 << 20;
@@ -75,7 +77,14 @@ export class Sites {
         ports.map((port, to) => [port, detours[Wires.addressOf(NAMES[to]!)] ?? port]),
       );
       wires.lead(name, ports[at]);
-      return new Machine(sandbox, { name, port: ports[at]!, proxyPorts, program, onViolation });
+      return new Machine(sandbox, {
+        name,
+        port: ports[at]!,
+        proxyPorts,
+        program,
+        hasNetworkThread: name !== WITHOUT_NETWORK_THREAD,
+        onViolation,
+      });
     });
     const sites = new Sites(sandbox, wires, machines);
     await sites.#setUp();

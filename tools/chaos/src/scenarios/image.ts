@@ -272,7 +272,11 @@ class Container {
     this.#stage = stage;
     this.#volume = volume;
     // Its network is this machine's: nobody else is to reach it.
-    this.#variables = settings(stage, { KVS_HOST: "127.0.0.1", KVS_PORT: String(port) });
+    this.#variables = settings(stage, {
+      KVS_HOST: "127.0.0.1",
+      KVS_PORT: String(port),
+      KVS_NETWORK_THREAD: "on",
+    });
   }
 
   start(): ChildProcess {

@@ -8,11 +8,13 @@ import {
   type LoadSize,
   OTHERS_WAIT_MS,
   PATIENCE,
+  ROUND_TEXT,
+  hasNetworkThreadIn,
 } from "../confined-server.ts";
 import { sendHalfFrame } from "../half-frame.ts";
 import { SmallGets } from "../small-gets.ts";
 import { type Scenario, type ScenarioContext, type ScenarioResult } from "../scenario.ts";
-import { type Tally, emptyTally, note } from "../tally.ts";
+import { type Tally, emptyTally, note, noteHighest } from "../tally.ts";
 import { readProcessStat } from "../../../toolchain/process-stat.ts";
 
 const MIB: number = 1 << 20;
@@ -458,8 +460,8 @@ export function memoryScenarios(size: LoadSize): Scenario[] {
 export function scenarioOf(load: Load, size: LoadSize): Scenario {
   return {
     name: load.name,
-    description: `${load.description}; a round is one server with 512 MB`,
-    rounds: 1,
+    description: `${load.description}; ${ROUND_TEXT}`,
+    rounds: 2,
     isOnlyByName: load.limitMs !== undefined,
     run: async (context) => {
       const tally = emptyTally();
@@ -488,8 +490,12 @@ async function loadServer(
   size: LoadSize,
   tally: Tally,
 ): Promise<void> {
-  const folder = `data-${tally.rounds}`;
-  const confined = await ConfinedServer.start(context, { folder, size, flags: load.flags });
+  const confined = await ConfinedServer.start(context, {
+    folder: `data-${tally.rounds}`,
+    size,
+    flags: load.flags,
+    hasNetworkThread: hasNetworkThreadIn(tally.rounds),
+  });
   const { process: server, ended } = confined;
   const others = new SmallGets(server.url, PATIENCE);
   const clients: ConnectedDatabase[] = [];
@@ -541,9 +547,9 @@ async function loadServer(
   if (size === "full" && longestMs > OTHERS_WAIT_MS) {
     tally.violations.push(`a small get took ${Math.round(longestMs)} ms`);
   }
-  note(tally, "peak of the process in MB", confined.peakMb);
+  noteHighest(tally, "peak of the process in MB", confined.peakMb);
   note(tally, "small gets of others", count);
-  note(tally, "longest of these in ms", Math.round(longestMs));
+  noteHighest(tally, "longest of these in ms", Math.round(longestMs));
   const closed = Promise.allSettled(clients.map((client) => client.close()));
   // Without their server, clients close only at the deadline of their last request.
   if (!confined.hasEnded) await Promise.all([closed, server.stop("SIGKILL")]);

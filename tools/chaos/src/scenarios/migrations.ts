@@ -34,6 +34,7 @@ export function migrationsScenario(size: keyof typeof SIZES): Scenario {
 async function runRound(context: ScenarioContext, size: Size, tally: Tally): Promise<void> {
   const server = await ServerProcess.start({
     dataDir: context.sandbox.makeFolder(`migrations-${tally.rounds}`),
+    flags: ["--network-thread", "on"],
   });
   const forget = context.sandbox.later(() => void server.stop("SIGKILL"));
   try {

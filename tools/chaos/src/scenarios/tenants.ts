@@ -1,6 +1,6 @@
-import { type LoadSize } from "../confined-server.ts";
+import { type LoadSize, ROUND_TEXT, hasNetworkThreadIn } from "../confined-server.ts";
 import { type Scenario } from "../scenario.ts";
-import { emptyTally, note } from "../tally.ts";
+import { emptyTally, note, noteHighest } from "../tally.ts";
 import { runTenantLoads } from "../tenants/run-loads.ts";
 
 const PEAK = "peak of the process in MB";
@@ -10,20 +10,22 @@ const LONGEST = "longest call of the quiet tenant in ms";
 export function tenantsScenario(size: LoadSize): Scenario {
   return {
     name: "tenants",
-    description:
-      "one tenant does each heavy thing through every protocol, beside a quiet one; a round is one server with 512 MB",
-    rounds: 1,
+    description: `one tenant does each heavy thing through every protocol, beside a quiet one; ${ROUND_TEXT}`,
+    rounds: 2,
     async run(context) {
       const tally = emptyTally();
-      const { counts, violations } = tally;
       for (; context.wantsMore(tally.rounds); tally.rounds++) {
-        const run = await runTenantLoads({ ...context, size, folder: `data-${tally.rounds}` });
-        const longestMs = Math.round(run.longestMs);
+        const run = await runTenantLoads({
+          ...context,
+          size,
+          folder: `data-${tally.rounds}`,
+          hasNetworkThread: hasNetworkThreadIn(tally.rounds),
+        });
         tally.acknowledged += run.acknowledged;
-        violations.push(...run.violations);
+        tally.violations.push(...run.violations);
         for (const [name, count] of Object.entries(run.counts)) note(tally, name, count);
-        counts[PEAK] = Math.max(counts[PEAK] ?? 0, run.peakMb);
-        counts[LONGEST] = Math.max(counts[LONGEST] ?? 0, longestMs);
+        noteHighest(tally, PEAK, run.peakMb);
+        noteHighest(tally, LONGEST, Math.round(run.longestMs));
       }
       return tally;
     },

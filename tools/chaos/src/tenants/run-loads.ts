@@ -25,6 +25,7 @@ export interface TenantRunOptions extends Pick<ScenarioContext, "sandbox" | "pro
   readonly size: LoadSize;
   /** The name of the server's folder in the sandbox. */
   readonly folder: string;
+  readonly hasNetworkThread?: boolean;
   /** Chooses loads by their names. Default: all. */
   readonly wants?: (name: string) => boolean;
 }
