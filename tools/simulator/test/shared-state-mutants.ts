@@ -32,6 +32,14 @@ export const mutants = [
     tests: { [MODEL]: "searches by words and vectors" },
   },
   {
+    id: "model.pending-of-replaced-write",
+    breaks: "a search finds a rolled-back write once the transaction has written other ids instead",
+    file: `${SOURCES}/indexes/packed/pending-documents.ts`,
+    find: "if (base !== undefined) this.#noteLacking(base);",
+    replace: "if (base !== undefined && base.rows.size > rows.length) this.#noteLacking(base);",
+    tests: { [MODEL]: "searches by words and vectors" },
+  },
+  {
     id: "model.bucket-ends-in-list",
     breaks: "a whole bucket matches a list that has its least and its greatest value",
     file: `${SOURCES}/indexes/series/series-filter.ts`,

@@ -7,6 +7,9 @@
  *
  * Each attempt writes the same ids with other contents, and by the same calls. It therefore also
  * reuses the positions in its transaction, and the sequence numbers that the rollback has freed.
+ *
+ * Half of the plans instead write all ids before the savepoint, and one of them in each attempt. The
+ * number of writes then stays the same, while a document returns to the transaction's earlier write.
  */
 import { pick, shuffle } from "@kvs/env/internal";
 import { type Executor, type Transaction, encodeCreateOptions } from "@kvs/protocol/internal";
@@ -14,6 +17,7 @@ import { drawSome } from "../../documents/workloads/collections.ts";
 import { encodeDefinition } from "../change-indexes.ts";
 import { drawFields, drawKnownId, drawNewIds } from "../draws.ts";
 import { type Feature, isSeries } from "../feature.ts";
+import type { State } from "../state.ts";
 import { Subject } from "../subject.ts";
 import { type Read, type Source, Turn, allSettled } from "../turn.ts";
 import type { Doc } from "../values.ts";
@@ -26,6 +30,8 @@ const ATTEMPTS = 3;
 /** The documents that each attempt writes, and the reads that follow. */
 interface Plan {
   readonly attempts: readonly (readonly Doc[])[];
+  /** What each transaction writes before its savepoint. */
+  readonly kept: readonly Doc[];
   readonly reads: readonly Read[];
 }
 
@@ -36,20 +42,22 @@ function drawPlan(turn: Turn): Plan {
   const drawId = (): Doc["_id"] =>
     random.chance(0.5) ? drawKnownId(draw) : drawNewIds(draw, 1)[0]!;
   const ids = drawSome(random, 3, drawId);
-  const attempts = Array.from({ length: ATTEMPTS }, () =>
-    ids.map((_id) => ({ _id, ...drawFields(draw) })),
+  const drawDocument = (_id: Doc["_id"]): Doc => ({ _id, ...drawFields(draw) });
+  const kept = random.chance(0.5) ? ids.map(drawDocument) : [];
+  const attempts = Array.from({ length: ATTEMPTS }, (_, at) =>
+    (kept.length === 0 ? ids : [ids[at % ids.length]!]).map(drawDocument),
   );
   // A value that an index refuses, such as a short vector, is no valid operand either.
-  const storable = attempts
-    .flat()
-    .filter((each) => !setup.indexes.some((index) => index.refuses?.(each)));
+  const storable = [...kept, ...attempts.flat()].filter(
+    (each) => !setup.indexes.some((index) => index.refuses?.(each)),
+  );
   const documents = [...storable, ...draw.documents.filter(({ _id }) => ids.includes(_id))];
   const reads = setup.features
     .flatMap(({ reads: kinds }) =>
       kinds ? [turn.choose(kinds, (name) => `${name} ${BESIDE}`)] : [],
     )
     .map((kind) => turn.drawRead({ ...draw, documents }, BESIDE, kind));
-  return { attempts, reads };
+  return { attempts, kept, reads };
 }
 
 /** The callers read concurrently, each in an order of its own. */
@@ -66,8 +74,9 @@ async function writeAll(
   turn: Turn,
   within: Transaction,
   documents: readonly Doc[],
+  before: State = turn.subject.timeline.state,
 ): Promise<Source> {
-  let { state } = turn.subject.timeline;
+  let state = before;
   for (const document of documents)
     state = await turn.writeWithin(within, state, {
       name: "upsert",
@@ -95,19 +104,20 @@ async function rollBackBesideReads(turn: Turn): Promise<void> {
   const plan = drawPlan(turn);
   const left = [...plan.attempts];
   await withObserver(turn, plan, async (observer) => {
-    const attempt = async (tx: Transaction, undo: () => Promise<unknown>): Promise<void> => {
-      await readAll(turn, plan, await writeAll(turn, tx, left.shift()!), observer);
-      await turn.readUnreached(observer);
-      subject.note(() => "roll back");
-      await allSettled([readAll(turn, plan, observer), undo()]);
-    };
     await readAll(turn, plan, observer);
     while (left.length > 0)
       await inTransaction(turn, {}, async (tx) => {
+        const [before] = (await writeAll(turn, tx, plan.kept)).states;
         const savepoint = await tx.savepoint();
-        while (left.length > 1 && random.chance(0.5))
-          await attempt(tx, () => tx.rollbackTo(savepoint));
-        await attempt(tx, () => tx.rollback());
+        const attempt = async (undo: () => Promise<unknown>): Promise<void> => {
+          await readAll(turn, plan, await writeAll(turn, tx, left.shift()!, before), observer);
+          await turn.readUnreached(observer);
+          subject.note(() => "roll back");
+          await allSettled([readAll(turn, plan, observer), undo()]);
+        };
+        while (left.length > 1 && (plan.kept.length > 0 || random.chance(0.5)))
+          await attempt(() => tx.rollbackTo(savepoint));
+        await attempt(() => tx.rollback());
       });
     await readAll(turn, plan, observer);
   });
