@@ -1,5 +1,5 @@
 # The Kubernetes operator: docs/operating/kubernetes.md. Build it in the root of the repository:
-#   docker build -f apps/operator/Dockerfile -t kvs-operator:0.2.0 .
+#   docker build -f apps/operator/Dockerfile -t kvs-operator:0.3.0 .
 FROM node:26-slim AS build
 WORKDIR /source
 COPY . .

@@ -1,5 +1,5 @@
 # Built from apps/operator/Dockerfile.
-image: kvs-operator:0.2.0
+image: kvs-operator:0.3.0
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 

@@ -4,4 +4,4 @@
  *
  * `pnpm set-version` keeps it equal to the version of the packages.
  */
-export const RELEASE = "0.2.0";
+export const RELEASE = "0.3.0";
