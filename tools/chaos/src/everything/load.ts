@@ -100,7 +100,7 @@ export class Load implements AsyncDisposable {
     this.#groups.push({
       name: "steps of histories",
       clients: [direct, spread].flatMap((database) => this.#clientsOf({ database, history })),
-      workloads: createWorkloads(`round-${tally.rounds}`),
+      workloads: createWorkloads(`round-${tally.rounds}`, true),
     });
     if (!hasModel) return;
     const features = {

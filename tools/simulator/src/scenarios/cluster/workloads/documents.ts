@@ -14,7 +14,14 @@ interface Held {
 export class Documents implements Workload {
   readonly weight = 4;
   readonly #versions = new Map<string, number>();
+  /** The version of a new document, if it is known. */
+  readonly #firstVersion: number | undefined;
   #steps = 0;
+
+  /** @param wasDropped Whether the database may have been dropped before. Versions then continue from the old documents'. */
+  constructor(wasDropped: boolean) {
+    this.#firstVersion = wasDropped ? undefined : 1;
+  }
 
   async step(client: ClusterClient): Promise<void> {
     const { random } = client;
@@ -38,7 +45,7 @@ export class Documents implements Workload {
     const asked = { type: "put", key: `document-${id}`, value, ifVersion: 0 } as const;
     await client.change(asked, async () => {
       await collectionOf(client).insert({ _id: id, value });
-      return { ...asked, version: 1 };
+      return { ...asked, version: this.#firstVersion };
     });
     this.#versions.set(id, 1);
   }

@@ -13,13 +13,14 @@ import { UniqueNames } from "./unique-names.ts";
  * All that clients of one database do, in its order: what comes first shows that nothing was there.
  *
  * @param prefix Of the ids of prepared transactions, which no two databases of a cluster share.
+ * @param wasDropped Whether a database of this name may have been dropped before.
  */
-export function createWorkloads(prefix = "prepared"): readonly Workload[] {
+export function createWorkloads(prefix = "prepared", wasDropped = false): readonly Workload[] {
   return [
     new Registers(),
     new RemovedKeys(),
     new UniqueNames(),
-    new Documents(),
+    new Documents(wasDropped),
     new Lists(),
     new Bank(),
     new Counters(),
