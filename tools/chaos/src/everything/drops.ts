@@ -6,7 +6,8 @@ import { type ClusterClient, type Workload } from "@kvs/simulator-tool";
 /** The collections of two clients together outgrow a server's page cache. */
 const BATCH = { documents: 250, bytes: 2000 } as const;
 const BATCHES_MAX = 5;
-/** Keeps the writes to about 1 MB a second, which the small disks and the backup can hold. */
+/** Later batches of a round have no filler, because the change log must hold the whole round for the model's feeds. */
+const FILLED_BATCHES = 24;
 const PAUSE_MS = 600;
 
 interface Item {
@@ -31,6 +32,7 @@ export class Drops implements Workload {
   readonly weight = 1;
   readonly #piles = new Map<ClusterClient, Pile>();
   #pileCount = 0;
+  #batchCount = 0;
 
   async step(client: ClusterClient): Promise<void> {
     const pile = this.#piles.get(client) ?? this.#startPile(client);
@@ -48,12 +50,13 @@ export class Drops implements Workload {
       pile.generation++;
       pile.count = 0;
     } else {
+      const fillerBytes = this.#batchCount++ < FILLED_BATCHES ? BATCH.bytes : 0;
       await items.createIndex({ rank: 1 });
       await items.insertMany(
         Array.from({ length: BATCH.documents }, () => ({
           generation: pile.generation,
           rank: client.random.nextUint32(),
-          filler: randomBytes(BATCH.bytes),
+          filler: randomBytes(fillerBytes),
         })),
       );
       pile.count = count + BATCH.documents;

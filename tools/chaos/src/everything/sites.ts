@@ -18,7 +18,7 @@ const NAMES = ["e1", "e2", "e3", "w1", "r1"];
 const WITHOUT_NETWORK_THREAD = "e2";
 const ADMIN = "root";
 const HEALTH_TIMEOUT_MS = 5000;
-const CHANGE_LOG_BYTES: number = 8 << 20;
+const CHANGE_LOG_BYTES: number = 32 << 20;
 /** Caches, logs and windows are so small that they are full within minutes. Whatever grows after that is a leak. */
 const FLAGS = [
   "--total-memory=512MB",

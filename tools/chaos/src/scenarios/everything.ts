@@ -42,8 +42,8 @@ const HOLD_MS_MAX = 12_000;
 const HANG_MS = 400_000;
 /** A run goes on after a violation, because rounds are judged apart, but not after so many. */
 const VIOLATIONS_MAX = 20;
-/** A follower keeps its last 32 MiB of commits in memory. With the change log, a commit has its value three times. */
-const FILLER = { count: 48, bytes: 256 << 10 } as const;
+/** The change log has 32 MiB, and a follower keeps as much of its last commits in memory. */
+const FILLER = { count: 144, bytes: 256 << 10 } as const;
 
 export const everything: Scenario = {
   name: "everything",
