@@ -92,6 +92,19 @@ test("each change has its values before and after, and the version of its commit
     expect(commits[3]!.version).toBe((await database.stats()).version);
   }));
 
+test("a feed reports update by id with a whole document as a replacement", () =>
+  withStore(async (database) => {
+    const things = database.collection<Thing>("things");
+    await things.insert({ _id: "a", n: 1 });
+    const feed = await started(things.watch());
+
+    await things.update("a", { _id: "a", n: 2 });
+
+    expect(await take(feed, 1)).toMatchObject([
+      { changes: [{ type: "replace", id: "a", value: { n: 2 }, previous: { n: 1 } }] },
+    ]);
+  }));
+
 test("a transaction is one commit, in the place of its commit, also if it began before the log", () =>
   withStore(async (database) => {
     const things = database.collection<Thing>("things");

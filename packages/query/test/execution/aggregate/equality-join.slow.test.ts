@@ -236,6 +236,17 @@ test("a join with a limit probes many keys at once if no index serves its sort",
     expect(found.mock.calls.length).toBeLessThan(10);
   }));
 
+test("a join that runs its sub-pipeline for each key does not read a repeated key again", () =>
+  withShop(true, async (shop) => {
+    await fill(shop, 10);
+    const $lookup = { ...WITH_CUSTOMER.$lookup, pipeline: [{ $limit: 1 }] };
+
+    const join = await joinOf(shop.orders, [{ $lookup }]);
+
+    // The result for the first order is not cached, so one of the 10 keys is read twice.
+    expect(join).toMatchObject({ documentsExamined: 11, documentsReturned: 3000 });
+  }));
+
 test("a join's table holds only the paths that are read, and probes go on if it has no room", () =>
   withShop(true, async (shop) => {
     await fill(shop, 2000, "x".repeat(1000));
