@@ -247,6 +247,15 @@ test("an id is matched in a type that the first documents of the collection do n
   expect(tally).toMatchObject({ inserted: 0, replaced: 1, messages: [] });
 });
 
+test("an import matches an id that looks like an ObjectId with a stored string if the collection has both types", async () => {
+  const other = { _id: new ObjectId("65a000000000000000000002") };
+  const collection = new MemoryCollection([{ _id: HEX }, other]);
+
+  await collection.importFile("a.csv", `_id,n\n${HEX},2`, { onExisting: "replace" });
+
+  expect(collection.documents).toEqual([{ _id: HEX, n: 2 }, other]);
+});
+
 test("an id that the collection has twice, or in another type than the chosen one, makes a bad record", async () => {
   const collection = new MemoryCollection([{ _id: 7 }, { _id: "7" }, { _id: "8" }]);
 

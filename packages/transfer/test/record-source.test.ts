@@ -149,3 +149,14 @@ test.each([
 ])("documents with arrays get no hint about a wrapper: %s", async (text) => {
   expect((await read("a.json", text)).hints).toEqual([]);
 });
+
+test.each([
+  ["inside a quoted field", 'name,n\ntea,1\n"two\nlines'],
+  ["behind a subtotal", "name,n\ntea,1\ncup,2\nTotal,3\npot,4"],
+])("readSource accepts a preview of a CSV file that is cut %s", async (_, text) => {
+  const open = () => inChunks(bytesOf(text), 7);
+
+  const { records } = readSource({ path: "a.csv", isRepeatable: true, isCut: true, open }, {});
+
+  expect((await collect(records))[0]).toMatchObject({ document: { name: "tea", n: 1 } });
+});
