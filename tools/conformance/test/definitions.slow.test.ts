@@ -199,6 +199,20 @@ test("transactionAcross parses for the typed handles among its databases", async
   ]);
 });
 
+test("a read that waits for declared indexes succeeds before migrate has reached the handle's definition", async () => {
+  const database = await open(":memory:");
+  onTestFinished(() => database.close());
+  const current = { collections: { things: {} } };
+  await migrate(database, current);
+  database.with({ ...current, migrations: [{ name: "next" }] });
+  const things = database.collection("things", { indexes: [] });
+
+  const count = await things.count();
+
+  expect(count).toBe(0);
+  await expect(things.insert({})).rejects.toThrow("MIGRATION_MISMATCH");
+});
+
 test("a program's tests can spy on the methods of a typed collection", async () => {
   const things = await thingsOf(Counted);
   const spies = [vi.spyOn(things, "insert"), vi.spyOn(things, "count")];

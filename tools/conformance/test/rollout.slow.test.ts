@@ -1,5 +1,11 @@
 /** Defaults, failures and dry runs of `migrate` with real schema libraries. The common cases are in migration-cases.ts. */
-import { type Database, type DatabaseDefinition, type Migration, migrate } from "@kvs/protocol";
+import {
+  type Database,
+  type DatabaseDefinition,
+  type Migration,
+  migrate,
+  undeclare,
+} from "@kvs/protocol";
 import { open } from "@kvs/query";
 import { toStandardJsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
@@ -259,4 +265,19 @@ test("a dry run writes nothing, and tells the breaking changes from the others",
   expect(violations).toMatchObject([{ id: "a", path: "total" }]);
   expect((await database.stats()).version).toBe(version);
   await expect(migrate(database, next, { dryRun: "true" as never })).rejects.toThrow("BAD_OPTION");
+});
+
+test("a dry run after undeclare does not list a newer release's unfinished migration as pending", async () => {
+  const things = { schema: Old };
+  const database = await migrated(things);
+  const run: Migration["run"] = async (step) => {
+    await step.transaction((tx) => tx.collection("things").insert({ n: 2 }));
+    await fail();
+  };
+  await expect(migrate(database, appOf(things, {}, { run }))).rejects.toThrow("broken");
+  await undeclare(database);
+
+  const { pending } = await migrate(database, appOf(things, {}), { dryRun: true });
+
+  expect(pending).toEqual([]);
 });
