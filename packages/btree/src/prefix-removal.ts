@@ -119,14 +119,9 @@ export class PrefixRemoval extends ManyFields {
     upcoming.addRange(this.#tree, { low, high, values: "none" });
   }
 
-  /** Call it after each pause. */
-  resume(): void {
-    this.#removal.begin();
-  }
-
   /**
    * @returns Whether all rows are gone.
-   * @throws {PageMiss} before anything changed; call again.
+   * @throws {PageMiss} before anything changed; call again, without a pause in between.
    */
   step(): boolean {
     if (this.#orphans !== undefined) {

@@ -24,7 +24,6 @@ function removalOf({ state, pages }: TestTree, space: number, orphansMax: number
 
 /** Takes a step, and those that must follow it without a pause. Returns whether it is done. */
 function stepToPause({ pages }: TestTree, removal: PrefixRemoval): boolean {
-  removal.resume();
   for (;;) {
     if (pages.run(() => removal.step())) return true;
     if (removal.mayPause) return false;

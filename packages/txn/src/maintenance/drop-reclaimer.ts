@@ -172,7 +172,6 @@ export class DropReclaimer {
     const step = (): boolean => removal.step();
     const guardedStep = (): boolean => guard.run(step);
     mini.startAttempt(); // releases the pages that an earlier attempt has picked
-    removal.resume();
     for (let steps = 0; steps < STEPS_PER_TURN || !removal.mayPause; steps++) {
       if (wal.endLsn > endLsn) {
         if (removal.mayPause) break;
