@@ -125,7 +125,7 @@ export class DirectWrites {
       const held = locks.heldByOthers(owner, keys);
       if (held === undefined) break;
       if (clock.monotonicMs() >= endMs) {
-        const holder = locks.holderOf(held)?.id ?? "another transaction";
+        const holder = locks.holderOf(held)!.id;
         throw lockTimeoutError({
           transaction: owner.id,
           key: describeLockKey(held),

@@ -2,11 +2,14 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ByteWriter } from "@kvs/codec";
+import { InstantWorld } from "@kvs/sim/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { type Mutation } from "../../src/index.ts";
 import { appendAndWait } from "../../src/store/commit-log.ts";
 import { encodeBatch } from "../../src/base/batch-format.ts";
+import { openWithTransactions } from "../../src/transactions/opened-store.ts";
 import { type OpenedStore, openStore } from "../../wiring/index.ts";
+import { newStorage } from "../fixture.ts";
 
 const key = Uint8Array.of(1);
 const otherKey = Uint8Array.of(2);
@@ -129,6 +132,21 @@ test("a load that fails causes no conflict, and leaves its tree writable", async
   await transaction.put(key, key, tree);
   await transaction.commit();
 });
+
+test("a load fails with TXN_LOCK_TIMEOUT and names the holder if a key of its tree stays locked", () =>
+  new InstantWorld(newStorage()).run(async (environment) => {
+    await using store = await openWithTransactions(environment, "store", {});
+    const tree = await store.openTree("numbers");
+    await using holder = store.transactions.begin();
+    await holder.getForUpdate(key, tree);
+
+    const loading = store.load([{ key, value: key }], tree);
+
+    await expect(loading).rejects.toMatchObject({
+      code: "TXN_LOCK_TIMEOUT",
+      details: { holder: holder.id },
+    });
+  }));
 
 test("sync waits for a batch that waits for a lock", async () => {
   const { store, tree } = await newStore();
