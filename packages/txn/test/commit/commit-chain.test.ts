@@ -324,3 +324,25 @@ test("a drafted write depends on the undecided commits that its second draft has
     await written;
     drafted.end(false);
   }));
+
+test("a drafted write waits for an earlier write of its key that is not in the chain, and then commits", () =>
+  withHeldBatches(async ({ transactions, held, propose, settle }) => {
+    propose([put("a", "catalog")], UNORDERED);
+    propose([put("hot", "new")]);
+    const seen: string[] = [];
+    const drafted = transactions.draft(async (draft) => {
+      seen.push(await textOf(draft.getForUpdate(HOT)));
+      await draft.put(HOT, bytes("newer"));
+    });
+
+    const written = transactions.write([{ key: HOT }], drafted.evaluate);
+    await settle();
+    expect(seen).toEqual(["old"]);
+    for (const { publish } of held) publish();
+    while (held.length < 3) await settle();
+    held[2]!.publish();
+    await written;
+    drafted.end(true);
+
+    expect(seen).toEqual(["old", "new"]);
+  }));

@@ -349,6 +349,30 @@ describe.each<[string, typeof lookUp]>([
     }));
 });
 
+test("a large batch under way that changes only unused parts of 300 rows read by key is no conflict", () =>
+  scene(async ({ transactions, environment, holdNext }) => {
+    const names = Array.from({ length: 2000 }, (_, at) => `r${at}`);
+    const writeAll = (value: string): Promise<unknown> => {
+      const rows = names.map((name) => put(name, value));
+      return transactions.write(rows, () => rows);
+    };
+    await writeAll("red");
+    const tx = transactions.begin();
+    for (const name of names.slice(0, 300))
+      await tx.read(bytes(name), MAIN_TREE, undefined, undefined, INITIAL);
+    await tx.put(bytes("x"), bytes("1"));
+    const release = holdNext();
+    const written = writeAll("rose");
+    await sleep(environment.clock, 1);
+
+    const committed = outcomeOf(tx.commit());
+    await sleep(environment.clock, 1000);
+    release();
+    await written;
+
+    expect(await committed).toBe("done");
+  }));
+
 test("a row that was read by key is compared once however often it was written, and else not at all", () =>
   scene(async ({ transactions, write }) => {
     let count = 0;

@@ -137,6 +137,19 @@ test("a scan of many entries, or of many bytes, goes in steps", async () => {
   );
 });
 
+test("a reverse scan of keys with one version does not descend the tree for each key", async () => {
+  await withStore(newStorage(), async (store) => {
+    const names = Array.from({ length: 1000 }, (_, at) => `key ${String(at).padStart(4, "0")}`);
+    await store.batch(names.map((name) => put(name, "value")));
+    const before = store.stats().pager.hits;
+
+    const keys = await keysOf(store, { reverse: true });
+
+    expect(keys).toEqual(names.toReversed());
+    expect(store.stats().pager.hits - before).toBeLessThan(1.5 * names.length);
+  });
+});
+
 test("a scan that is left lets its view go, and bounds have the length of keys", async () => {
   await withStore(newStorage(), async (store) => {
     await store.batch([put("a", "1"), put("b", "2")]);
