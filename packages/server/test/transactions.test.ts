@@ -362,3 +362,21 @@ test.each([
     },
   );
 });
+
+test("a full server refuses a prepare with OVERLOADED, also if its transaction has ended", () =>
+  withEngine(
+    async ({ peer }) => {
+      const client = await peer();
+      const number = await begin(client);
+      await client.fields(ROLLBACK, number);
+
+      client.send(
+        [1, PUT, 60_000, keyOf("slow"), encodeDocument(1)],
+        [2, RequestCode.PREPARE, 60_000, number, "id", "me"],
+      );
+
+      expect(codeOf(await client.answerTo(2))).toBe("OVERLOADED");
+      expect(codeOf(await client.answerTo(1))).toBe(0);
+    },
+    { server: { limits: { requestsMax: 1 } }, memory: { commitMs: 500 } },
+  ));
