@@ -142,12 +142,12 @@ export class Load implements AsyncDisposable {
   async watch(ms: number): Promise<void> {
     const stepsOf = ({ name }: Group): number => this.#options.tally.counts[name] ?? 0;
     const wanted = this.#groups.map((group) => stepsOf(group) + STEPS_MIN);
-    const isServed = (): boolean =>
-      this.#groups.every((group, at) => stepsOf(group) >= wanted[at]!);
     await wait(ms);
-    await until("clients are served", () =>
-      Promise.resolve(isServed() || this.#notes.violations.length > 0),
-    );
+    await until("clients are served", () => {
+      const starved = this.#groups.filter((group, at) => stepsOf(group) < wanted[at]!);
+      if (starved.length === 0 || this.#notes.violations.length > 0) return Promise.resolve(true);
+      throw new Error(`too few ${starved.map(({ name }) => name).join(", ")}`);
+    });
   }
 
   /** Waits until every client has ended its step. */
