@@ -63,6 +63,18 @@ test("reads go further away while the near nodes are down, and come back with th
     expect(await readers(world, read)).toEqual(["u0", "u1"]);
   }));
 
+test("reads move to an added replica and leave a removed one, before the periodic refresh of the members", () =>
+  withSites(regions(3), async (world) => {
+    world.listReplicas(["u0", "u1"]);
+    await using db = await world.connect("kvs://e1/app?region=us", LOCAL);
+    const read = (): Promise<unknown> => db.kv.get("a");
+    expect(await readers(world, read)).toEqual(["u0", "u1"]);
+
+    world.listReplicas(["u1", "u2"]);
+
+    expect(await readers(world, read)).toEqual(["u1", "u2"]);
+  }));
+
 test("clients of a hundred replicas connect to a few each, and to different ones", () =>
   withSites(regions(100), async (world) => {
     const all = new Set<string>();

@@ -33,6 +33,8 @@ export interface SitesWorld {
   readonly levels: (string | undefined)[];
   /** By the index of the site. */
   readonly states: SiteState[];
+  /** Makes the nodes list only these replicas, under a new version of the member list. */
+  listReplicas(names: readonly string[]): void;
   connectionCount(): number;
   connect(url: string, options?: ClientOptions): Promise<ConnectedDatabase>;
   sleep(ms: number): Promise<void>;
@@ -48,20 +50,30 @@ export async function withSites(
   const states = sites.map((): SiteState => ({}));
   const servers: Server[] = [];
   let nodeCount = 0;
+  let membersVersion = 0;
+  let isListed = (_replica: NodeSpec): boolean => true;
   for (const [at, site] of sites.entries()) {
     const data = Promise.withResolvers<ReplicatedNode>();
     simulation.addHost(`data${at}`, { main: async (given) => data.resolve(await openData(given)) });
     for (const { name, place } of [...site.members, ...(site.replicas ?? [])]) {
       nodeCount++;
       if (place !== undefined) simulation.network.place(place, [name]);
-      const status = (): ClusterStatus => Object.assign(statusOf(site, name), states[at]);
+      const status = (): ClusterStatus => {
+        const replicas = site.replicas?.filter(isListed) ?? [];
+        return Object.assign(statusOf({ ...site, replicas }, name), states[at]);
+      };
       simulation.addHost(name, {
         main: async (environment) => {
           const databases = counted(await data.promise, (level) => {
             reads.add(name);
             levels.push(level);
           });
-          const clusterControl = { status } as ClusterControl;
+          const clusterControl = {
+            status,
+            get membersVersion(): number {
+              return membersVersion;
+            },
+          } as ClusterControl;
           const options = { databases, clusterControl, host: name, insecure: true };
           servers.push(await Server.start(environment, options));
         },
@@ -78,6 +90,10 @@ export async function withSites(
         reads,
         levels,
         states,
+        listReplicas: (names) => {
+          isListed = ({ name }) => names.includes(name);
+          membersVersion++;
+        },
         connectionCount: () => servers.reduce((sum, each) => sum + each.connectionCount, 0),
         connect: (url, options) => connectWith(environment, url, options),
         sleep: (ms) => sleep(environment.clock, ms),
