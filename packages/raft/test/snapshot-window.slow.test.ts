@@ -2,7 +2,7 @@ import { type Environment, sleep } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { DEFAULT_SETTINGS } from "../src/core/raft-options.ts";
+import { DEFAULT_SETTINGS, type RaftSettings } from "../src/core/raft-options.ts";
 import { MemorySnapshotStore } from "../src/driver/snapshot-store.ts";
 import {
   MemoryLogStore,
@@ -24,6 +24,7 @@ interface TransferOptions {
   readonly bytesPerSecond?: number;
   /** The chance that a frame is lost, that it is repeated, and that it is overtaken. */
   readonly faultProbability?: number;
+  readonly settings?: Partial<RaftSettings>;
   /** Called for each chunk that the leader sends. */
   readonly onChunk?: (simulation: Simulation, offset: number) => void;
 }
@@ -45,6 +46,20 @@ test("a snapshot travels at more than 26 MB/s over a link of 100 ms, within its 
   expect(result.inflightBytes).toBe(inflightMaxBytes);
   expect(result.sentBytes).toBe(48 * MB);
 });
+
+test.each([
+  { maxChunks: 4.5, chunks: 4 },
+  { maxChunks: 0.5, chunks: 1 },
+])(
+  "with an inflightMaxBytes of $maxChunks chunks, the window of a snapshot holds $chunks",
+  async ({ maxChunks, chunks }) => {
+    const settings = { inflightMaxBytes: maxChunks * snapshotChunkBytes };
+
+    const result = await transfer({ sizeBytes: 4 * MB, roundTripMs: 100, settings });
+
+    expect(result.inflightBytes).toBe(chunks * snapshotChunkBytes);
+  },
+);
 
 test.each([
   { bytesPerSecond: MB / 2, roundTripMs: 2 },
@@ -137,6 +152,7 @@ async function transfer(options: TransferOptions): Promise<TransferResult> {
           log: new MemoryLogStore({ incoming: [1], learners: [2] }),
           snapshots: new MemorySnapshotStore(),
           keptEntries: 0,
+          settings: options.settings ?? {},
           machine: {
             apply: () => undefined,
             snapshot: () => [state],
