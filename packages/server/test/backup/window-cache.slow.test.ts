@@ -121,3 +121,18 @@ test("a verification by another program is in the overview and the status before
     expect(after.window!.listedMs).toBe(before.window!.listedMs);
   });
 });
+
+test("backupOverview returns the last window and verification if the target refuses to list its proofs", () => {
+  const objects = new Map<string, Uint8Array>();
+  return withBackups({ seed: 1, names: ["n1"], objects }, async (backups, { node, sleep }) => {
+    await backups.untilArchived();
+    objects.set("proofs/000001/0000000000001234", new Uint8Array(1));
+    const { window } = (await node("n1").backupOverview())!;
+    await sleep(16_000); // the proofs are stale by then, but the window is not
+    backups.faults = { isRefusing: true };
+
+    const overview = await node("n1").backupOverview();
+
+    expect(overview).toMatchObject({ lastProofMs: 1234, window: { listedMs: window!.listedMs } });
+  });
+});

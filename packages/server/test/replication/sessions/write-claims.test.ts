@@ -71,6 +71,24 @@ test("a session that was idle for an hour makes no more writes", () => {
   expect(() => claims.claim(write(2), late)).toThrow("SESSION_EXPIRED");
 });
 
+test("once 20,000 sessions have claims, a new session drops the claims of expired sessions only", () => {
+  // Sessions open 40 minutes apart, so only the last two have not expired.
+  const writes = Array.from({ length: 20_001 }, (_, at) => ({
+    ...write(1),
+    session: timestampFromMs(BEGIN_MS + (at + 1) * 2_400_000),
+  }));
+  const batch = new Uint8Array(0);
+
+  for (const each of writes) {
+    table.apply({ ...each, sequence: 0, term: 1, timestamp: each.session, batch });
+    claims.claim(each, table.lastTs + 1);
+  }
+
+  const claimed = writes.filter((each) => claims.isClaimed(each));
+  expect(claimed.length).toBe(2);
+  expect(claimed).toEqual(writes.slice(-2));
+});
+
 test("a session that is too far ahead of its floor takes the write that holds it, and goes on after that", () => {
   const far = 2 + (1 << 17);
   for (let sequence = 2; sequence < far; sequence++) execute(sequence);
