@@ -1,5 +1,4 @@
 import { randomBytes } from "node:crypto";
-import { setTimeout as wait } from "node:timers/promises";
 import { type Collection } from "@kvs/protocol";
 import { type ClusterClient, type Workload } from "@kvs/simulator-tool";
 
@@ -8,7 +7,6 @@ const BATCH = { documents: 250, bytes: 2000 } as const;
 const BATCHES_MAX = 5;
 /** Later batches of a round have no filler, because the change log must hold the whole round for the model's feeds. */
 const FILLED_BATCHES = 24;
-const PAUSE_MS = 600;
 
 interface Item {
   /** How many drops its collection had before it. */
@@ -63,7 +61,6 @@ export class Drops implements Workload {
     }
     for (const problem of await judge(client, pile))
       client.notes.broke("a drop removes exactly the old documents", problem);
-    await wait(PAUSE_MS);
   }
 
   async audit(client: ClusterClient): Promise<string[]> {

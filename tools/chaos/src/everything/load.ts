@@ -28,6 +28,8 @@ const TIMEOUT_MS = 5000;
 const CLIENTS_PER_CONNECTION = 3;
 /** The mean pause of a client between two steps. */
 const THINK_MS = 100;
+/** The same for clients whose steps are bursts of calls. With shorter pauses they alone would keep two cores busy. */
+const BURST_THINK_MS = 1000;
 const STEPS_MIN = 5;
 /** A busy machine may cause an election during an audit. */
 const AUDIT_TRIES = 5;
@@ -53,6 +55,8 @@ interface Group {
   readonly name: string;
   readonly clients: readonly ClusterClient[];
   readonly workloads: readonly Workload[];
+  /** Default: `THINK_MS`. */
+  readonly thinkMs?: number;
 }
 
 /**
@@ -113,7 +117,12 @@ export class Load implements AsyncDisposable {
     // Their steps differ much in length, so in one group the slowest would displace the others.
     for (const [name, workload] of Object.entries(features)) {
       const clients = [direct, spread].map((database) => this.#clientOf({ database, history }));
-      this.#groups.push({ name: `steps of ${name}`, clients, workloads: [workload] });
+      this.#groups.push({
+        name: `steps of ${name}`,
+        clients,
+        workloads: [workload],
+        thinkMs: BURST_THINK_MS,
+      });
     }
     const [own, twin] = await Promise.all(
       slot.tenants.map((user) => this.#connect(user, { user })),
@@ -182,11 +191,14 @@ export class Load implements AsyncDisposable {
     }
   }
 
-  async #keepBusy({ name, workloads }: Group, client: ClusterClient): Promise<void> {
+  async #keepBusy(
+    { name, workloads, thinkMs = THINK_MS }: Group,
+    client: ClusterClient,
+  ): Promise<void> {
     const { tally } = this.#options;
     try {
       while (this.#isBusy) {
-        await wait(THINK_MS * 2 * client.random.nextFloat());
+        await wait(thinkMs * 2 * client.random.nextFloat());
         if (!(await takeStep(client, workloads))) continue;
         tally.acknowledged++;
         note(tally, name);
