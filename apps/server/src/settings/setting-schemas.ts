@@ -163,7 +163,7 @@ export function formatDefault(setting: { flag: string; fallback: unknown }): str
 }
 
 /** Formats a duration with a unit: `60 s`. */
-export function showTime(ms: number): string {
+function showTime(ms: number): string {
   if (ms > 86_400_000) return `${ms / 86_400_000} d`;
   if (ms >= 3_600_000) return `${ms / 3_600_000} h`;
   return ms >= 1000 ? `${ms / 1000} s` : `${ms} ms`;
