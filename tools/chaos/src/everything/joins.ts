@@ -4,7 +4,7 @@ import { type ClusterClient, type Workload } from "@kvs/simulator-tool";
 const CUSTOMERS = 40;
 const ORDERS_PER_STEP = 8;
 /** The joins scan the orders until there are so many, and can then probe an index. */
-const INDEXED_ORDERS_MIN = 100;
+const INDEXED_ORDERS_MIN = 40;
 
 interface Customer {
   readonly _id: number;

@@ -53,7 +53,7 @@ export class Schedules implements Workload {
       if (!isKvsError(error, "LEASE_LOST")) notes.refused(error);
     };
     return database.queue(QUEUE).work({ ttlMs: TTL_MS, onError }, async (job) => {
-      const key = job.key!;
+      const { key } = job;
       await job.finish((tx) => ticksOf(tx).insert({ key }));
       this.#finished.add(key);
     });
