@@ -7,7 +7,7 @@ const CHECK_THE_DATA = "it may or may not have taken effect, so check the data b
 
 /**
  * The error of a request that missed its deadline. A request that was still waiting to be resent
- * after `RATE_LIMITED`, or a write after `OVERLOADED`, fails with that error instead.
+ * after `RATE_LIMITED` or `CLUSTER_VERSION`, or a write after `OVERLOADED`, fails with that error instead.
  */
 export function timeoutError(
   request: PendingRequest,
@@ -17,6 +17,7 @@ export function timeoutError(
   const { kind, channel, lastError, isInDoubt } = request;
   const isSent = channel !== undefined || isInDoubt;
   if (!isSent && isKvsError(lastError, "RATE_LIMITED")) return lastError;
+  if (!isSent && isKvsError(lastError, "CLUSTER_VERSION")) return lastError;
   if (!isSent && kind.isWrite && isKvsError(lastError, "OVERLOADED")) return lastError;
   const outcome = isSent && kind.isWrite ? "unknown" : "none";
   const cause = lastError ?? connectError;

@@ -13,6 +13,7 @@ import { type RequestKind, retryAfterMsOf } from "@kvs/protocol/internal";
  * | `RATE_LIMITED` | again, in order, until the deadline | the same |
  * | `OVERLOADED` | again, 6 times | again, in order; 6 times once it is the first |
  * | `TOO_MANY_CURSORS` in a burst of queries | again, until the deadline | – |
+ * | `CLUSTER_VERSION` if retryable | – | again, until the deadline |
  * | `DISK_FULL` | – | fails |
  * | `NOT_LEADER` | again, at the leader | again, at the leader |
  * | error with outcome unknown | – | again if numbered; else fails |
@@ -76,8 +77,8 @@ export function decideAfterRateLimit(
 }
 
 function attemptsMax({ code, details }: KvsError): number {
-  if (code === "NOT_LEADER" || (code === "TOO_MANY_CURSORS" && details["isBurst"] === true))
-    return Infinity;
+  if (code === "NOT_LEADER" || code === "CLUSTER_VERSION") return Infinity;
+  if (code === "TOO_MANY_CURSORS" && details["isBurst"] === true) return Infinity;
   // The server has already freed what it could; an operator must do the rest.
   return code === "DISK_FULL" ? 1 : ATTEMPTS_MAX;
 }

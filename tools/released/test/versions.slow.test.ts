@@ -385,6 +385,8 @@ function testClusters(): void {
     expect(formats().slice(0, 3)).toEqual([24, 24, 24]);
     await exchange(nodes, "n3", "SIGTERM");
 
+    // For its first seconds, n3 still holds the format back for followers that may reconnect.
+    await client.queue("mail").schedule("new year", { cron: "0 0 1 1 *", data: null });
     await expect.poll(formats).toEqual([25, 25, 25, 25]);
     await untilAllWrote();
     await Promise.all(writers.map((writer) => writer.stop()));

@@ -16,7 +16,12 @@ import {
   isKvsError,
   noTrace,
 } from "@kvs/env/internal";
-import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol";
+import {
+  type NumberedWrite,
+  type RequestContext,
+  UuidSource,
+  protocolError,
+} from "@kvs/protocol/internal";
 import {
   type ChangeStage,
   type CommitLog,
@@ -199,6 +204,17 @@ export class RowStore extends ManyFields implements StoreAccess {
       if (!isKvsError(error, "CLUSTER_VERSION")) throw error;
       return false;
     }
+  }
+
+  /**
+   * Like `hasFormat25`, for a request that cannot do without the format.
+   *
+   * @throws {KvsError} `CLUSTER_VERSION`, which names the nodes that hold it back; `NOT_LEADER`; errors of the disk.
+   */
+  async requireFormat25(): Promise<void> {
+    if (this.#raiseFormat === undefined)
+      throw protocolError("CLUSTER_VERSION", "this store cannot be raised to data format 25");
+    await this.#raiseFormat(FORMAT_25);
   }
 
   begin(isOrdered?: boolean): WriteCall {

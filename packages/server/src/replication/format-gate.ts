@@ -289,8 +289,10 @@ function clusterVersionError(format: number, missing: readonly MissingMember[]):
   const message =
     old.length > 0
       ? `the version of KVS on ${names} is too old for data format ${format}, or that of a standby which follows it; ` +
-        "upgrade every node first"
+        "upgrade every node first, which takes effect after about ten seconds"
       : `${names} did not answer, but every node must be up to enable data format ${format}; ` +
         "start or remove the unreachable nodes, and try again";
-  return protocolError("CLUSTER_VERSION", message, { details: { nodes: names, format } });
+  // Retryable, because an upgraded member still reports the old format while old followers may reconnect.
+  const details = { nodes: names, format };
+  return protocolError("CLUSTER_VERSION", message, { details, retryable: true });
 }

@@ -85,12 +85,7 @@ export class Queues {
       byId.set(key, addition);
       await (checkDocumentSoon(addition.encode(undefined)!, rows.budget) ?? rows.budget.wait());
     }
-    if (jobs.some(needsFormat25) && !(await this.#deps.rows.hasFormat25())) {
-      const message =
-        'schedules, and the options "attempts" and "timeoutMs" of a job, need data format 25; ' +
-        "upgrade all nodes that run release 0.2.0";
-      throw protocolError("CLUSTER_VERSION", message);
-    }
+    if (jobs.some(needsFormat25)) await this.#deps.rows.requireFormat25();
     const additions = [...byId.values()];
     return whileMoved(async () => {
       const queue = (await this.#find(database, name, true))!;
