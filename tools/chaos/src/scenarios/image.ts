@@ -157,7 +157,9 @@ function copy(stage: Stage, rest: string, stages: ReadonlyMap<string, Stage>): v
 function makeBase(sandbox: Sandbox): string {
   const base = sandbox.makeFolder("base");
   // --foreign unpacks the packages and runs none of their scripts, which take most of the time. So the users are made here.
-  run("debootstrap", "--variant=minbase", "--foreign", "stable", base);
+  run("debootstrap", "--variant=minbase", "--foreign", "--include=libatomic1", "stable", base);
+  // Node.js links this library, and --foreign has only downloaded it.
+  run("sh", "-c", 'dpkg-deb -x "$0"/var/cache/apt/archives/libatomic1_*.deb "$0"', base);
   // In a container it leaves /proc as a link, which a mount would follow to this machine's own.
   for (const folder of ["proc", "var/cache/apt"]) {
     rmSync(join(base, folder), { recursive: true, force: true });
