@@ -49,8 +49,12 @@ test("a follower's console edits data, shows the leader's audit records, and adm
   await page.getByText("Your login token may still work").waitFor();
   await checkLook(page, "shell-logout-failed");
   expect(await statusOf(other!.origin, token)).toBe(200);
-  const { origin } = await follower!.restart();
-  await expect.poll(() => statusOf(origin, token)).toBe(200);
+  const restarted = await follower!.restart();
+  await expect.poll(() => statusOf(restarted.origin, token)).toBe(200);
+  // A node serves reads before it has heard from the leader, which must store the logout.
+  await expect
+    .poll(() => restarted.call("GET /cluster"))
+    .toHaveProperty("leaderName", expect.any(String));
   await button(page, "Try again").click();
   await page.getByRole("heading", { name: "Log in" }).waitFor();
   await expect.poll(() => statusOf(other!.origin, token)).toBe(401);
