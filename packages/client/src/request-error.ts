@@ -16,8 +16,7 @@ export function timeoutError(
 ): KvsError {
   const { kind, channel, lastError, isInDoubt } = request;
   const isSent = channel !== undefined || isInDoubt;
-  if (!isSent && isKvsError(lastError, "RATE_LIMITED")) return lastError;
-  if (!isSent && isKvsError(lastError, "CLUSTER_VERSION")) return lastError;
+  if (!isSent && isKvsError(lastError, "RATE_LIMITED", "CLUSTER_VERSION")) return lastError;
   if (!isSent && kind.isWrite && isKvsError(lastError, "OVERLOADED")) return lastError;
   const outcome = isSent && kind.isWrite ? "unknown" : "none";
   const cause = lastError ?? connectError;
