@@ -59,6 +59,8 @@ export async function startSite(options: Partial<ServerOptions> = {}): Promise<S
     return client;
   };
   await expect.poll(() => node.accounts.hasAccounts, { timeout: TIMEOUT_MS }).toBe(true);
+  // `stats` counts the server's own transactions too. The last one of its start records the format.
+  await expect.poll(() => node.clusterRows.get("format"), { timeout: TIMEOUT_MS }).toBeDefined();
   const root = await connectTo(ROOT);
   const own = { owner: "$$user.sub" };
   await root.collection("notes").setRules({ read: { $or: [own, { isPublic: true }] }, write: own });
