@@ -17,6 +17,7 @@ import {
   createThreadedNetwork,
   withoutLinks,
 } from "@kvs/node/internal";
+import { tuneGarbageCollector } from "./garbage-collector.ts";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./settings/command-line.ts";
 import { isEverywhere } from "./settings/contradictions.ts";
 import { RecentLog } from "./diagnostics.ts";
@@ -29,7 +30,6 @@ import { SETTINGS, type ServerConfig } from "./settings/settings.ts";
 import { GREETING, shellPathLine, variableLine } from "./shell-path.ts";
 import { onStopSignal } from "./signals.ts";
 import { type Telemetry, startTelemetry } from "./telemetry/telemetry.ts";
-import { tuneV8 } from "./v8-flags.ts";
 
 /**
  * Runs the server as its command line says, until it is told to stop, and ends the process.
@@ -84,7 +84,7 @@ export async function serve(
   const durationMs = Math.round(performance.now() - startedMs);
   log.event("info", "server", "ready", { ...placesOf(config, server), duration_ms: durationMs });
   if (isText) greet(config, server);
-  tuneV8(totalBytes);
+  tuneGarbageCollector(totalBytes);
 }
 
 /** Which of the two settings wins cannot change, because that would rename existing nodes. */

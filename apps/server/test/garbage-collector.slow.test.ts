@@ -1,10 +1,9 @@
 import { connect } from "@kvs/client";
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { collectorFlags, compilerFlags } from "../src/v8-flags.ts";
+import { collectorFlags } from "../src/garbage-collector.ts";
 import { SERVER_MAIN, ServerProcess } from "../src/testing/server-process.ts";
 
 /**
@@ -70,13 +69,4 @@ test.each([
   const flags = collectorFlags(gibibytes * 1024 ** 3, given);
 
   expect(flags).toEqual(["--no-allocation-site-pretenuring", ...growth]);
-});
-
-test("Node.js knows the compiler flags, and the server keeps one that it was started with", () => {
-  const { status } = spawnSync(process.execPath, [...compilerFlags([]), "--eval", ""]);
-
-  expect(status).toBe(0);
-  expect(compilerFlags(["--invocation_count_for_maglev=9"])).toEqual([
-    "--invocation-count-for-turbofan=500",
-  ]);
 });
