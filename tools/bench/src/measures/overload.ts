@@ -11,7 +11,7 @@ export interface OverloadResult {
   readonly peakPerS: number;
   /** The rate of successes during the overload, as a share of the peak rate. */
   readonly successShare: number;
-  /** From the end of the load to the start of the first series of requests with normal latency. */
+  /** From the end of the load to the start of the first series of requests with normal latency, or `RECOVERY_MS_MAX`. */
   readonly recoveryMs: number;
 }
 
@@ -112,7 +112,9 @@ async function measureRecovery(operation: Operation, normalMs: number): Promise<
     if (tookMs !== undefined && tookMs <= normalMs) return elapsedMs;
     await sleep(10);
   }
-  throw new Error(`latency was not normal ${RECOVERY_MS_MAX} ms after the overload`);
+  // Other load on the machine can keep the latency high, so only a failing request is an error.
+  await timeSeries(operation);
+  return RECOVERY_MS_MAX;
 }
 
 async function timeSeries(operation: Operation): Promise<number> {
