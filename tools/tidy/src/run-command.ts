@@ -6,7 +6,7 @@ import { superviseProcessTree } from "./process-tree.ts";
 
 export interface CommandResult {
   readonly exitCode: number;
-  /** Standard output and standard error as they came, without colours. */
+  /** Standard output and standard error without colours. The order between the two is undefined. */
   readonly output: string;
 }
 

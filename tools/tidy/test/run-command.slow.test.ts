@@ -8,7 +8,7 @@ test("output of both streams comes back without colours", async () => {
 
   const result = await runCommand("node", ["-e", script], { cwd });
 
-  expect(result).toEqual({ exitCode: 0, output: "red\ntwo\n" });
+  expect(result).toEqual({ exitCode: 0, output: expect.toBeOneOf(["red\ntwo\n", "two\nred\n"]) });
 });
 
 test("the exit code is the program's", async () => {

@@ -1,13 +1,15 @@
+import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { runCommand } from "../src/run-command.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const PASSING = `test("passes", () => expect(process.env.GIVEN).toBe("yes"));`;
 
-/** Runs a tier in a small project, and returns the lines that it prints. */
+/** Runs a tier in a small project, and returns the lines of its standard output. */
 async function run(stages: string[][], files: Record<string, string>) {
   const root = await mkdtemp(join(tmpdir(), "kvs tier-"));
   onTestFinished(() => rm(root, { recursive: true }));
@@ -23,10 +25,9 @@ async function run(stages: string[][], files: Record<string, string>) {
   const program = `import { runTier } from "${import.meta.resolve("../src/run-tier.ts")}";
     const stop = new AbortController().signal;
     await runTier(${JSON.stringify(tier)}, { root: process.cwd(), vitestArguments: [], stop, print: console.log });`;
-  const { output } = await runCommand("node", ["--input-type=module", "-e", program], {
-    cwd: root,
-  });
-  return output.trimEnd().split("\n");
+  const words = ["--input-type=module", "-e", program];
+  const { stdout } = await promisify(execFile)(process.execPath, words, { cwd: root });
+  return stdout.trimEnd().split("\n");
 }
 
 test("a tier counts scripts and tests, and names the failed and skipped tests", async () => {
