@@ -1,6 +1,7 @@
 /** Runs before each test file. */
 import { configureGlobal } from "fast-check";
-import { expect } from "vitest";
+import { afterAll, beforeEach, expect } from "vitest";
+import { hasProc, readProcessStat } from "./process-stat.ts";
 import { repeats } from "./seeds.ts";
 
 // Property tests have a fixed seed, so that every run tries the same values. The deep run has another seed and more runs.
@@ -19,3 +20,23 @@ expect.addEqualityTesters([
 
 // Stripped types leave every position as it is. Without maps, modules load and errors are made faster.
 process.setSourceMapsEnabled(false);
+
+// For the report of tools/tidy. These hooks are registered first, so they run after the test's own cleanup.
+const fileStartMs = usedCpuMs();
+// oxlint-disable-next-line no-empty-pattern -- Vitest requires a pattern for the fixtures
+afterAll(({}, file) => {
+  Object.assign(file.meta, { cpuMs: usedCpuMs() - fileStartMs });
+});
+beforeEach(({ task, onTestFinished }) => {
+  const startMs = usedCpuMs();
+  onTestFinished(() => {
+    Object.assign(task.meta, { cpuMs: usedCpuMs() - startMs });
+  });
+});
+
+/** The CPU time of this process so far. On Linux, it includes the child processes that have ended. */
+function usedCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  const childrenMs = hasProc ? readProcessStat(process.pid).endedChildrenMs : 0;
+  return Math.round((user + system) / 1000) + childrenMs;
+}

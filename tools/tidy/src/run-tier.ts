@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { REPORT_FILE, type TestReport } from "./test-report.ts";
 import { runCommand } from "./run-command.ts";
 
 export interface Tier {
@@ -28,12 +29,8 @@ export interface Counts {
   readonly failed: number;
 }
 
-/** The part of Vitest's JSON report that is read here. */
-interface TestReport {
-  readonly testResults: readonly {
-    readonly assertionResults: readonly { readonly status: string; readonly fullName: string }[];
-  }[];
-}
+/** How many of the most expensive test files a tier prints. */
+const PRINTED_FILES = 10;
 
 /**
  * Runs the stages of a tier and then its tests, and stops after the first stage that fails. The
@@ -77,15 +74,14 @@ async function runTests(
   { projects, folders = [], variables, vitestArguments: tierArguments = [] }: Tier,
   { root, vitestArguments, stop, print }: TierOptions,
 ): Promise<Counts> {
-  const reportFile = join(root, "test-report.json");
+  const reportFile = join(root, REPORT_FILE);
   // If Vitest crashes, the report of an earlier run must not be counted.
   rmSync(reportFile, { force: true });
   const words = [
     "run",
     ...projects.map((project) => `--project=${project}`),
     "--reporter=default",
-    "--reporter=json",
-    `--outputFile.json=${reportFile}`,
+    `--reporter=${join(import.meta.dirname, "test-report.ts")}`,
     ...tierArguments,
     ...(vitestArguments.length === 0 ? folders : vitestArguments),
   ];
@@ -96,14 +92,26 @@ async function runTests(
     return { passed: 0, failed: 1 };
   }
 
-  const { testResults } = JSON.parse(readFileSync(reportFile, "utf8")) as TestReport;
-  const tests = testResults.flatMap(({ assertionResults }) => assertionResults);
-  const { passed = [], failed = [], skipped = [] } = Object.groupBy(tests, ({ status }) => status);
+  const report = JSON.parse(readFileSync(reportFile, "utf8")) as TestReport;
+  print(describeCost(report));
+  const tests = report.files.flatMap((file) => file.tests);
+  const { passed = [], failed = [], skipped = [] } = Object.groupBy(tests, ({ state }) => state);
   // Vitest also reports the tests that a filter excludes as skipped.
-  if (vitestArguments.length === 0) for (const { fullName } of skipped) print(`skip ${fullName}`);
-  for (const { fullName } of failed) print(`FAIL ${fullName}`);
+  if (vitestArguments.length === 0) for (const { name } of skipped) print(`skip ${name}`);
+  for (const { name } of failed) print(`FAIL ${name}`);
   // An error outside any test, such as a file that does not load, shows only in the exit code.
   return { passed: passed.length, failed: Math.max(failed.length, exitCode === 0 ? 0 : 1) };
+}
+
+/** The tests' total CPU time, and the most expensive files. No time fails a tier, because machines differ. */
+function describeCost({ files }: TestReport): string {
+  const totalMs = files.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
+  return [
+    `The tests used ${Math.round(totalMs / 1000)} s of CPU time. The most expensive files:`,
+    ...files
+      .slice(0, PRINTED_FILES)
+      .map(({ file, cpuMs }) => `${(cpuMs / 1000).toFixed(1).padStart(8)} s  ${file}`),
+  ].join("\n");
 }
 
 function secondsSince(startMs: number): string {

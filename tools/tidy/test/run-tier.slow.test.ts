@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
+import { hasProc } from "../../toolchain/process-stat.ts";
 import { runCommand } from "../src/run-command.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -39,6 +40,25 @@ test("a tier counts scripts and tests, and names the failed and skipped tests", 
   expect(lines.at(-1)).toBe("2 passed, 1 failed");
 });
 
+test.skipIf(!hasProc)(
+  "a tier reports each file's CPU time, with that of the programs that the file starts",
+  async () => {
+    const spin = "while (process.cpuUsage().user < 1_500_000);";
+    const setup = JSON.stringify(join(ROOT, "tools/toolchain/vitest.setup.ts"));
+
+    const lines = await run([], {
+      "vitest.config.mjs": `export default { test: { name: "fast", globals: true, setupFiles: [${setup}] } };`,
+      "a.test.js": PASSING,
+      "b.test.js": `import { execFileSync } from "node:child_process";
+        test("spins", () => void execFileSync(process.execPath, ["-e", "${spin}"]), 300_000);`,
+    });
+
+    const costs = lines.flatMap((line) => [...line.matchAll(/^ *([\d.]+) s {2}(\S+)$/g)]);
+    expect(new Set(costs.map(([, , file]) => file))).toEqual(new Set(["a.test.js", "b.test.js"]));
+    expect(Number(costs.find(([, , file]) => file === "b.test.js")![1])).toBeGreaterThan(1.4);
+  },
+);
+
 test("a tier shows the output of a failed script, and runs no later stage", async () => {
   const lines = await run([["bad", "good"], ["good"]], { "a.test.js": PASSING });
 
@@ -53,7 +73,7 @@ test("a test file that does not load fails the tier", async () => {
 });
 
 test("a tier does not count an earlier report when Vitest crashes", async () => {
-  const report = { testResults: [{ assertionResults: [{ status: "passed" }] }] };
+  const report = { files: [{ file: "a.test.js", cpuMs: 1, tests: [{ state: "passed" }] }] };
 
   const lines = await run([], {
     "test-report.json": JSON.stringify(report),
