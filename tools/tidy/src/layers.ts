@@ -324,5 +324,5 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "tools/simulator": ["commander", "node:*"],
   "tools/site": ["node:*", "vite", "vitepress"],
   "tools/specifications": ["commander", "mongodb", "node:*"],
-  "tools/tidy": ["node:*", "rolldown"],
+  "tools/tidy": ["node:*", "rolldown", "vitest/node"],
 };
