@@ -6,18 +6,20 @@ import { fileURLToPath } from "node:url";
 import { packFixture } from "./fixture.ts";
 import { APPLICATION_DATA_MAKERS } from "./make-application-data.ts";
 import { DATA_MAKERS } from "./make-data.ts";
+import { FORMAT_25_DATA_MAKERS } from "./make-format-25-data.ts";
 import { LATER_DATA_MAKERS } from "./make-later-data.ts";
 import { LAYER_DATA_MAKERS } from "./make-layer-data.ts";
 import { UPGRADE_DATA_MAKERS } from "./make-upgrade-data.ts";
 import { RELEASES, ReleasedProgram, whyAbsent } from "./released-program.ts";
 
-/** The scripts that write fixtures, each with the format of the first release that can run it. */
+/** The scripts that write fixtures, each with the formats of the first and last release that can run it. */
 const SCRIPTS = [
-  { file: "make-data.ts", makers: DATA_MAKERS, format: 1 },
-  { file: "make-later-data.ts", makers: LATER_DATA_MAKERS, format: 16 },
-  { file: "make-application-data.ts", makers: APPLICATION_DATA_MAKERS, format: 22 },
-  { file: "make-layer-data.ts", makers: LAYER_DATA_MAKERS, format: 22 },
-  { file: "make-upgrade-data.ts", makers: UPGRADE_DATA_MAKERS, format: 24 },
+  { file: "make-data.ts", makers: DATA_MAKERS, from: 1, to: Infinity },
+  { file: "make-later-data.ts", makers: LATER_DATA_MAKERS, from: 16, to: Infinity },
+  { file: "make-application-data.ts", makers: APPLICATION_DATA_MAKERS, from: 22, to: Infinity },
+  { file: "make-layer-data.ts", makers: LAYER_DATA_MAKERS, from: 22, to: Infinity },
+  { file: "make-upgrade-data.ts", makers: UPGRADE_DATA_MAKERS, from: 24, to: 24 },
+  { file: "make-format-25-data.ts", makers: FORMAT_25_DATA_MAKERS, from: 25, to: 25 },
 ] as const;
 /** Up to 0.2.0, the public entry points had the names that the scripts now take from `/internal`. */
 const LAST_FORMAT_WITH_PUBLIC_INTERNALS = 24;
@@ -36,7 +38,7 @@ try {
   if (release.format <= LAST_FORMAT_WITH_PUBLIC_INTERNALS) importPublicEntries(scripts);
   const zod = fileURLToPath(new URL("../node_modules/zod", import.meta.url));
   symlinkSync(zod, program.pathOf("node_modules/zod"));
-  const runnable = SCRIPTS.filter(({ format }) => format <= release.format);
+  const runnable = SCRIPTS.filter(({ from, to }) => from <= release.format && release.format <= to);
   const names = runnable.flatMap(({ makers }) => Object.keys(makers));
   for (const name of given.length > 0 ? given : names) {
     const folder = program.pathOf(join("made", name));

@@ -1,6 +1,6 @@
 /**
  * Writes one fixture with formats 23 and 24, or with data that later releases must correct:
- * `node make-upgrade-data.ts NAME FOLDER`. Releases before 44fdce95 cannot write them.
+ * `node make-upgrade-data.ts NAME FOLDER`. Only release 44fdce95 can write them.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

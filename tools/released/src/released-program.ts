@@ -22,6 +22,7 @@ export const RELEASES: readonly Release[] = [
   { name: "3f42e9e0", commit: "3f42e9e07183282fe6aa178c03bfb38d13db0374", format: 16 },
   { name: "4e992dc7", commit: "4e992dc7fda88695756674af5889a66d0ea2506c", format: 22 },
   { name: "44fdce95", commit: "44fdce954779cae961f64d0fed1ebce187b20d79", format: 24 },
+  { name: "573ad778", commit: "573ad778fe30ce0a048b1d6887b7c8393b6d2e1b", format: 25 },
 ];
 
 /** The only release whose nodes and clients work together with the current ones. */

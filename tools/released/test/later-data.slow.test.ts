@@ -48,7 +48,8 @@ describe.each(releases)("the later stored forms of $name", (release) => {
     const names = [
       ...Object.keys(LATER_DATA_MAKERS),
       ...(release.format >= 22 ? ["application"] : []),
-      ...(release.format >= 24 ? ["guarded"] : []),
+      ...(release.format === 24 ? ["guarded"] : []),
+      ...(release.format === 25 ? ["shop"] : []),
     ];
     // A release skips some earlier formats: for example, its first search index needs 17 instead of 9.
     const firstAdded = RELEASES[RELEASES.indexOf(release) - 1]!.format + 1;
