@@ -218,7 +218,7 @@ function addStoreCommands(program: Command): void {
     .action(async (_flags, command: Command) => (await load.stats()).stats(invocationOf(command)));
   writing(program.command("compact"))
     .description("release unused disk space")
-    .option("--convert", "convert long values on a 0.2.0 server too; later releases always do")
+    .option("--convert", "has no effect: every compaction converts long values")
     .action(async (flags: { convert?: boolean }, command: Command) =>
       (await load.compact()).compact(invocationOf(command), flags),
     );

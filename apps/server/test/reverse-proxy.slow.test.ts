@@ -12,17 +12,10 @@ import { runServer } from "../src/run-server.ts";
 const environment = createNodeEnvironment();
 const OPEN_PROXY = { trustedProxies: "127.0.0.1", login: "optional" };
 
-async function startServer(
-  more: object,
-  network = environment.network,
-  hooks = environment.hooks,
-): Promise<number> {
+async function startServer(more: object, network = environment.network): Promise<number> {
   const flags = { port: 0, memory: "4MB", walSegmentSize: "1MB", ...more };
   const config = loadConfig({ variables: {}, flags });
-  const server = await runServer(
-    { ...environment, network, hooks, disk: new MemoryDisk() },
-    config,
-  );
+  const server = await runServer({ ...environment, network, disk: new MemoryDisk() }, config);
   onTestFinished(() => server.close());
   return server.port;
 }
@@ -86,9 +79,8 @@ test("the clients of a proxy cannot open the paths of nodes", async () => {
 });
 
 /** Starts a server with an account, so that it requires a login. */
-async function startWithLogin({ hasNewestFormat = true } = {}): Promise<number> {
-  const hooks = { ...environment.hooks, furtherFormats: hasNewestFormat ? 0 : -1 };
-  const port = await startServer({}, environment.network, hooks);
+async function startWithLogin(): Promise<number> {
+  const port = await startServer({});
   await using db = await connectWith(environment, `kvs://127.0.0.1:${port}`);
   await db.users().create("root", { password: "a long password", roles: ["admin"] });
   return port;
@@ -130,22 +122,16 @@ test("with login, the clients of an unlisted proxy cannot use the routes between
   }
 });
 
-test.each([
-  [false, "accepted", 400],
-  [true, 403, 404],
-])(
-  "with login and format 25 %s, an unmarked handshake at /peer is %s, and a node's is accepted",
-  async (hasNewestFormat, unmarked, unmarkedStatus) => {
-    const host = `127.0.0.1:${await startWithLogin({ hasNewestFormat })}`;
-    const site = `http://${host}/cluster/site`;
-    const ofNode = amongNodes(environment, undefined).network;
+test("with login, an unmarked handshake at /peer is refused, and a node's is accepted", async () => {
+  const host = `127.0.0.1:${await startWithLogin()}`;
+  const site = `http://${host}/cluster/site`;
+  const ofNode = amongNodes(environment, undefined).network;
 
-    expect(await handshake(environment.network, `ws://${host}/peer`)).toBe(unmarked);
-    expect(await statusOf(site, {}, "POST")).toBe(unmarkedStatus);
-    expect(await handshake(ofNode, `ws://${host}/peer`)).toBe("accepted");
-    expect(await statusOf(site, { connection: "close, kvs-direct" }, "POST")).toBe(400);
-  },
-);
+  expect(await handshake(environment.network, `ws://${host}/peer`)).toBe(403);
+  expect(await statusOf(site, {}, "POST")).toBe(404);
+  expect(await handshake(ofNode, `ws://${host}/peer`)).toBe("accepted");
+  expect(await statusOf(site, { connection: "close, kvs-direct" }, "POST")).toBe(400);
+});
 
 test.each([
   [{}, 403, 403],

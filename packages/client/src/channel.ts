@@ -42,6 +42,7 @@ import {
   helloDocument,
   protocolError,
   readError,
+  checkServerRelease,
   readWelcome,
   requestRanges,
   withTraceNote,
@@ -177,8 +178,6 @@ export class Channel extends ManyFields implements SiteState {
   standbyNodes: readonly string[] = [];
   hasSessions = false;
   leaderAddress: string | undefined;
-  /** Whether the server ends a cursor's large step before it times out, which 0.2.0 does not. */
-  endsLongSteps = false;
   transactionPrefix: string | undefined;
   connectionId: string | undefined;
   /** The suspected connections that the server reported as alive. */
@@ -523,8 +522,7 @@ export class Channel extends ManyFields implements SiteState {
       );
       return;
     }
-    // Such a server would commit a transaction without its writes of `atCommit`.
-    if (welcome.takesAtCommit !== true) throw serverTooOldError(describeHost(this.address));
+    checkServerRelease(welcome, describeHost(this.address));
     login.checkWelcome(welcome.login);
     this.#open(welcome);
     if (reader.remaining > 0) this.#handlers.onResponses(reader, this);
@@ -534,7 +532,6 @@ export class Channel extends ManyFields implements SiteState {
     this.#trackLoginExpiry(welcome.login);
     this.hasSessions = welcome.hasSessions === true;
     this.leaderAddress = welcome.leaderAddress;
-    this.endsLongSteps = welcome.release !== undefined;
     this.transactionPrefix = welcome.transactionPrefix;
     this.#takesTraces = welcome.takesTraces === true;
     this.isStandby = welcome.isStandby;
@@ -568,13 +565,6 @@ function noWelcomeError(): Error {
     "PROTOCOL_HANDSHAKE",
     "the server's first message was not a handshake response",
   );
-}
-
-function serverTooOldError(address: string): Error {
-  const message =
-    `the server at ${address} runs a release before 0.2.0, which this client does not support; ` +
-    "upgrade the server, or connect with a client of release 0.2.0";
-  return protocolError("PROTOCOL_VERSION", message, { details: { address } });
 }
 
 function connectionClosedError(reason: CloseReason): KvsError {

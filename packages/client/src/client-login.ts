@@ -33,7 +33,7 @@ import {
   retryAfterMsOf,
   saltPassword,
   scramNonce,
-  sendNewVerifier,
+  scramVerifier,
   type ScramVerifier,
 } from "@kvs/protocol/internal";
 import { type ConnectionTarget, type HostAddress, describeHost } from "./connection-url.ts";
@@ -184,12 +184,8 @@ export class ClientLogin {
     try {
       if (code === undefined) return await open(this.#passwordSteps(isPrivate, undefined));
       const { password } = this.#options;
-      return await sendNewVerifier(
-        hashesOf(environment),
-        environment.random,
-        password!,
-        (verifier) => open(this.#passwordSteps(isPrivate, setupOf(code, verifier))),
-      );
+      const verifier = await scramVerifier(hashesOf(environment), environment.random, password!);
+      return await open(this.#passwordSteps(isPrivate, setupOf(code, verifier)));
     } catch (error) {
       if (this.#salted === before || !isKvsError(error, "DEADLINE_EXCEEDED")) throw error;
       await this.#salted!.password;

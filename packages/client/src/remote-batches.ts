@@ -155,8 +155,8 @@ export class RemoteBatches<I> extends ManyFields implements Batches<I> {
   }
 
   async #readNext(itemsMax: number): Promise<void> {
-    const { endsLongSteps, roundTripMs } = this.#channel!;
-    const mayGrow = endsLongSteps && this.isRepeatable && !this.#wantsShortSteps && !this.#isSlow;
+    const { roundTripMs } = this.#channel!;
+    const mayGrow = this.isRepeatable && !this.#wantsShortSteps && !this.#isSlow;
     const batchesMax = mayGrow ? Math.max(1, Math.floor(roundTripMs)) : 1;
     this.#stepBatches = Math.min(2 * this.#stepBatches, batchesMax);
     this.#stepMs = this.#path.pinned.nowMs();

@@ -184,7 +184,7 @@ test("a client closes the connection over a bad piece", async () => {
   const welcome = new FrameWriter();
   welcome.beginResponse(1, HELLO_ID);
   welcome.message(
-    welcomeDocument({ version: 1, nodeId: "n", takesAtCommit: true, compression: "fast" }),
+    welcomeDocument({ version: 1, nodeId: "n", release: "0.3.0", compression: "fast" }),
   );
   welcome.end();
   const greeting = welcome.take();

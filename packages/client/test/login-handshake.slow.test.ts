@@ -230,7 +230,7 @@ test.each<[string, (text: string, count: number) => Partial<Welcome>, RegExp]>([
       const welcome = welcomeDocument({
         version: 1,
         nodeId: "n",
-        takesAtCommit: true,
+        release: "0.3.0",
         ...answer(text, count),
       });
       connection.send(encodeDocument([[HELLO_ID, 0, encodeDocument(welcome)]]));

@@ -6,14 +6,14 @@ import { idOf, message, welcome } from "./script.ts";
 import { SERVER_URL, failureOf, withScript } from "./world.ts";
 
 test.each([{}, { user: "ada", password: "secret" }])(
-  "connect with %j refuses a server whose answer to HELLO lacks takesAtCommit, and sends no request",
+  "connect with %j refuses a server whose answer to HELLO has no release, and sends no request",
   async (options) => {
     let frames = 0;
     const answer = (connection: Connection, frame: Uint8Array): void => {
       frames++;
       const old = message((writer) => {
         writer.beginResponse(1, idOf(frame));
-        writer.document(welcomeDocument({ version: 1, nodeId: "n1" }));
+        writer.document(welcomeDocument({ version: 1, nodeId: "n1", takesAtCommit: true }));
         writer.end();
       });
       connection.send(old);
@@ -23,7 +23,7 @@ test.each([{}, { user: "ada", password: "secret" }])(
       expect(await failureOf(connectWith(environment, SERVER_URL, options))).toMatchObject({
         code: "PROTOCOL_VERSION",
         retryable: false,
-        message: expect.stringMatching(/runs a release before 0\.2\.0.*upgrade the server/),
+        message: expect.stringMatching(/is older than 0\.3\.0.*upgrade every node/),
       });
     });
 
@@ -47,7 +47,7 @@ async function failureOfGet(...refusal: Parameters<typeof protocolError>): Promi
   return failure;
 }
 
-// The messages are those of a server of release 0.2.0.
+// The messages are those of a server of the previous release.
 test.each([
   [
     "PROTOCOL_UNKNOWN_CODE",

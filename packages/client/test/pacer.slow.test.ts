@@ -249,7 +249,7 @@ test("a refusal that comes after its node has said that it does not lead goes to
       const answer = new FrameWriter();
       answer.beginResponse(1, reader.id);
       if (count === 0)
-        answer.message(welcomeDocument({ version: 1, nodeId: "n1", takesAtCommit: true }));
+        answer.message(welcomeDocument({ version: 1, nodeId: "n1", release: "0.3.0" }));
       else answer.bool(true);
       answer.end();
       connection.send(answer.take());
@@ -295,7 +295,7 @@ test("a refused write stays before a later one whose refusal is lost with the co
       if (code !== RequestCode.HELLO) answer.uint(1);
       else
         answer.message(
-          welcomeDocument({ version: 1, nodeId: "n1", hasSessions: true, takesAtCommit: true }),
+          welcomeDocument({ version: 1, nodeId: "n1", hasSessions: true, release: "0.3.0" }),
         );
       answer.end();
       connection.send(answer.take());

@@ -6,7 +6,7 @@ export function welcome(frame: Uint8Array, version = 1, hasSessions = false): Ui
   reader.next();
   const writer = new FrameWriter();
   writer.beginResponse(1, reader.id);
-  writer.document(welcomeDocument({ version, nodeId: "n1", hasSessions, takesAtCommit: true }));
+  writer.document(welcomeDocument({ version, nodeId: "n1", hasSessions, release: "0.3.0" }));
   writer.end();
   return writer.take();
 }

@@ -3,9 +3,7 @@ import { type TestHooks } from "@kvs/env";
 /**
  * What programs store and send has one number, its format. Whatever the previous release would misread or ignore, and so
  * lose, belongs to the newest format. Such a form is written only after all who keep the data know that format, and have
- * noted it where an older program looks before it opens the data:
- *
- *   if (await rows.hasFormat25()) …     // RowStore of @kvs/query: the same call in a store and in a cluster
+ * noted it where an older program looks before it opens the data. In a cluster, `FormatGate` of `@kvs/server` tells when.
  *
  * All new stored forms of one release share one number, and no number is used again. See docs/formats/data-format.md.
  */
@@ -13,11 +11,14 @@ import { type TestHooks } from "@kvs/env";
 /** The format of a file that records none. Readers still meet every format from this one on. */
 export const FIRST_FORMAT = 1;
 
-/** The newest format of release 0.2.0. Data that is opened for writing has at least this format. */
-export const BASELINE_FORMAT = 24;
+/** From this format on, the tails of long values share pages. */
+export const FORMAT_24 = 24;
 
-/** Every stored form that release 0.2.0 would misread or ignore. */
+/** The stored forms that release 0.3.0 added, such as drop markers and logged row counts. */
 export const FORMAT_25 = 25;
+
+/** The newest format of the previous release. Data that is opened for writing has at least this format. */
+export const BASELINE_FORMAT: number = FORMAT_25;
 
 /** The newest format that this program knows. */
 export function newestFormat({ furtherFormats = 0 }: TestHooks): number {

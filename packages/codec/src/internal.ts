@@ -17,7 +17,13 @@ export { concatBytes } from "./concat-bytes.ts";
 export { copyBytes, copyWords, wordsOf } from "./copy-bytes.ts";
 export { crc32Range } from "./crc32.ts";
 export { ContainerLengths } from "./container-lengths.ts";
-export { FIRST_FORMAT, newestFormat, BASELINE_FORMAT, FORMAT_25 } from "./data-format.ts";
+export {
+  FIRST_FORMAT,
+  newestFormat,
+  BASELINE_FORMAT,
+  FORMAT_24,
+  FORMAT_25,
+} from "./data-format.ts";
 export { DATE_MAX_MS, isDate, isoOf, toDate } from "./date-value.ts";
 export { digestOf } from "./digest.ts";
 export { decodeExactAt, decodeExactInTurns, decodeExactInto } from "./document-decode.ts";

@@ -68,7 +68,7 @@ export { NonceSequence } from "./nonce-sequence.ts";
 export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
 export { poolSize } from "./pools.ts";
 export { WordRandom, pick, randomId, shuffle } from "./random.ts";
-export { RELEASE } from "./release.ts";
+export { RELEASE, describeOlderNodes } from "./release.ts";
 export { Semaphore, type Slot } from "./semaphore.ts";
 export { parseShortcuts, shortcutNames, shortcutsOf } from "./shortcuts.ts";
 export { formatSize, sizeBytesOf } from "./size.ts";

@@ -204,7 +204,6 @@ export {
   scramKeys,
   scramNonce,
   scramVerifier,
-  sendNewVerifier,
 } from "./security/scram.ts";
 export { checkTenantChange } from "./security/tenants.ts";
 export {
@@ -222,6 +221,7 @@ export {
   chooseVersion,
   helloDocument,
   readHello,
+  checkServerRelease,
   readWelcome,
   welcomeDocument,
 } from "./wire/handshake.ts";

@@ -102,16 +102,6 @@ export const mutants = [
     tests: { "packages/query/test/rows/container-lengths.test.ts": "every kind of write" },
   },
   {
-    id: "query.lengths-before-format-25",
-    breaks: "no row has lengths before the whole cluster has format 25",
-    file: "packages/query/src/rows/row-store.ts",
-    find: "(this.#enabledFormat?.() ?? 0) >= FORMAT_25",
-    replace: "this.format >= FORMAT_25",
-    tests: {
-      "packages/server/test/replication/row-lengths.slow.test.ts": "and a follower has not",
-    },
-  },
-  {
     id: "query.merge-reverses-ties",
     breaks: "a merge gives equal keys in the order of their runs",
     file: "packages/query/src/language/sort/sorted-runs.ts",

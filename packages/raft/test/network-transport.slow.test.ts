@@ -1,7 +1,7 @@
-import { ByteWriter, compareBytes } from "@kvs/codec";
+import { ByteWriter, compareBytes, concatBytes, encodeUtf8 } from "@kvs/codec/internal";
 import { type Connection, type Environment, RELEASE } from "@kvs/env/internal";
 import { simulatedCertificate, Simulation } from "@kvs/sim/internal";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 
 import { encodeFrame } from "../src/codec/frame-codec.ts";
 import { encodePieces } from "../src/codec/piece-codec.ts";
@@ -111,12 +111,19 @@ class Stranger {
   }
 }
 
-function greeting(cluster: number, node: number, name = "KVSRAFT1"): Uint8Array {
+/** The hello of the first release, which ends after the node's id. */
+function olderGreeting(cluster: number, node: number, name = "KVSRAFT1"): Uint8Array {
   const writer = new ByteWriter({ initialBytes: 64 });
   writer.string(name);
   writer.varint(cluster);
   writer.varint(node);
   return writer.toBytes();
+}
+
+/** A hello with a release, and without an address, an origin, a receiver or features. */
+function greeting(cluster: number, node: number, name?: string): Uint8Array {
+  const rest = Uint8Array.of(0, 0, 0, 0, RELEASE.length, ...encodeUtf8(RELEASE));
+  return concatBytes([olderGreeting(cluster, node, name), rest]);
 }
 
 test("who is of another cluster, or does not say hello as a node does, is not heard", async () => {
@@ -381,20 +388,22 @@ test("a connection that is meant for an earlier node at this address leaves the 
   expect(lost).toEqual([]);
 });
 
-test("peerConnected gets the release of a hello, or undefined if the hello has none", async () => {
-  const connected: unknown[] = [];
-  await listen({ peerConnected: (peer, release) => void connected.push([peer, release]) });
-  const options = { self: 2, cluster: CLUSTER, addressOf: () => URL };
+test("a peer whose hello has no release is refused with one log line, and is heard after its upgrade", async () => {
+  const transport = await listen();
+  using logged = vi.spyOn(environments[0]!.trace, "event");
+  const refusal = expect.stringMatching(/on node 2 is older than 0\.3\.0.*upgrade every node/);
 
-  new NetworkTransport(environments[1]!, options).send(1, []);
-  await run(100);
-  await Stranger.connect(greeting(CLUSTER, 3));
-  await Stranger.connect(greeting(CLUSTER + 1, 4));
+  for (const round of [1, 2]) {
+    const older = await Stranger.connect(olderGreeting(CLUSTER, 2));
+    expect(older.isClosed, `connection ${round}`).toBe(true);
+  }
+  expect(transport.problemWith(2)).toEqual(refusal);
+  const upgraded = await Stranger.connect(greeting(CLUSTER, 2));
+  await upgraded.say(encodeFrame(CLUSTER, [numberedMessage(2, 1, 1)]));
 
-  expect(connected).toEqual([
-    [2, RELEASE],
-    [3, undefined],
-  ]);
+  expect(logged.mock.calls).toEqual([["error", "raft", refusal, { peer: 2 }]]);
+  expect(transport.problemWith(2)).toBeUndefined();
+  expect(heard).toEqual([numberedMessage(2, 1, 1)]);
 });
 
 const LONG = largeMessage(1, 2, 2_200_000);
@@ -437,28 +446,6 @@ test("on a slow link a long message arrives after later heartbeats and before la
   expect(lost).toEqual([]);
   const expected = encodeFrame(CLUSTER, [heartbeat, LONG, next]);
   expect(compareBytes(encodeFrame(CLUSTER, heard), expected)).toBe(0);
-});
-
-test("a peer that does not say that it joins pieces gets a long message in one frame", async () => {
-  const transport = await listen();
-  const lengths: number[] = [];
-  const handlers = {
-    frame: ({ length }: Uint8Array) => void lengths.push(length),
-    closed: () => undefined,
-  };
-  await settled(
-    environments[1]!.network.listen({
-      host: "n2",
-      port: 7000,
-      connection: (each) => each.start(handlers),
-    }),
-  );
-  await Stranger.connect(greeting(CLUSTER, 2));
-
-  transport.send(2, [LONG]);
-  await run(200);
-
-  expect(lengths).toContain(encodeFrame(CLUSTER, [LONG]).length);
 });
 
 test.each<[string, (pieces: Uint8Array[]) => Uint8Array[]]>([

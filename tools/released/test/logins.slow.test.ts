@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { connect } from "@kvs/client";
-import { type HostedDatabase, hostedExecutor } from "@kvs/protocol/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { PREVIOUS_RELEASE, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
 import {
@@ -19,7 +18,7 @@ import {
 const ROOT = { user: "root", password: "correct horse" };
 const missingCommit = await whyAbsent(PREVIOUS_RELEASE);
 
-/** Returns a temporary folder and the server of 0.2.0. Both are removed when the test ends. */
+/** Returns a temporary folder and the server of 0.3.0. Both are removed when the test ends. */
 async function setUp(): Promise<{ readonly folder: string; readonly program: ServerProgram }> {
   const folder = mkdtempSync(join(tmpdir(), "kvs-logins-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -71,12 +70,14 @@ async function writeUnder(nodes: RunningNodes, leader: string): Promise<void> {
 }
 
 test.skipIf(missingCommit !== undefined)(
-  "a cluster with login and no TLS upgrades from 0.2.0 node by node, and logouts apply on all nodes",
+  "a cluster with login and no TLS upgrades from 0.3.0 node by node, and logouts apply on all nodes",
+  { tags: "deep" },
   async () => {
     const { folder, program } = await setUp();
     await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], program);
     await using anonymous = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
     await anonymous.users().create(ROOT.user, { password: ROOT.password, roles: ["admin"] });
+    await nodes.whenOnBaseline();
     const restart = async (name: string): Promise<void> => {
       await nodes.stop(name, "SIGKILL");
       await nodes.start(name);
@@ -94,8 +95,6 @@ test.skipIf(missingCommit !== undefined)(
     }
     for (const name of ["n2", "n3"]) await restart(name);
     await writeUnder(nodes, "n2");
-    await using root = await connect(nodes.url, { ...ROOT, timeoutMs: PATIENCE_MS });
-    await root.compact({ convert: true });
     for (const name of nodes.names) await restart(name);
     await writeUnder(nodes, "n3");
 
@@ -104,7 +103,7 @@ test.skipIf(missingCommit !== undefined)(
 );
 
 test.skipIf(missingCommit !== undefined)(
-  "with TLS and login, a current node follows and leads nodes of 0.2.0, also after they restart",
+  "with TLS and login, a current node follows and leads nodes of 0.3.0, also after they restart",
   async () => {
     const { folder, program } = await setUp();
     const names = ["n1", "n2", "n3"];
@@ -120,6 +119,7 @@ test.skipIf(missingCommit !== undefined)(
     ]);
     await using anonymous = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
     await anonymous.users().create(ROOT.user, { password: ROOT.password, roles: ["admin"] });
+    await nodes.whenOnBaseline();
 
     await nodes.stop("n1");
     await nodes.start("n1");
@@ -132,53 +132,5 @@ test.skipIf(missingCommit !== undefined)(
     await using root = await connect(nodes.urlOf("n1"), { ...ROOT, timeoutMs: PATIENCE_MS });
     expect(await root.kv.get("after")).toBe("n3");
     expect(JSON.stringify(nodes.logOf("n1"))).not.toMatch(/CLUSTER_VERSION|does not use TLS/);
-  },
-);
-
-test.skipIf(missingCommit !== undefined)(
-  "passwords get the short salts of 0.2.0 until the last node is upgraded, and long ones afterwards",
-  async () => {
-    const { folder, program } = await setUp();
-    await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], program);
-    const open = (login: object) => connect(nodes.url, { ...login, timeoutMs: PATIENCE_MS });
-    const saltBytesOf = async (user: string, password: string): Promise<number> => {
-      await using database = await open({ user, password });
-      const own = await hostedExecutor(database as unknown as HostedDatabase).execute(
-        { type: "accounts", of: "password" },
-        {},
-      );
-      const { items } = await own.next(1, 1 << 20);
-      await own.close();
-      return (items[0] as { salt: Uint8Array }).salt.length;
-    };
-    await nodes.whenWhole();
-    await using root = await open({ ...ROOT, setupCode: "" });
-    const setPasswords = async (name: string): Promise<number[]> => {
-      await root.users().create(name, { password: "first password", roles: ["read"] });
-      await using own = await open({ user: name, password: "first password" });
-      await own.users().changePassword("first password", "second password");
-      const tenant = await root.tenants().create(`${name}-shop`);
-      return [
-        await saltBytesOf(name, "second password"),
-        await saltBytesOf(tenant.user, tenant.password),
-      ];
-    };
-    const upgrade = async (name: string): Promise<void> => {
-      await nodes.stop(name);
-      await nodes.start(name);
-      await writeUnder(nodes, name);
-    };
-
-    expect(await setPasswords("ann")).toEqual([16, 16]);
-    await upgrade("n1");
-    expect(await setPasswords("bob")).toEqual([16, 16]);
-    await upgrade("n2");
-    await upgrade("n3");
-    await root.compact({ convert: true });
-
-    expect(await setPasswords("eve")).toEqual([28, 28]);
-    expect(await saltBytesOf("ann", "second password")).toBe(16);
-    await root.users().change("ann", { password: "second password" });
-    expect(await saltBytesOf("ann", "second password")).toBe(28);
   },
 );

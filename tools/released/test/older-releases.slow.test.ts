@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { startNode } from "../src/make-data.ts";
 import {
   PREVIOUS_RELEASE,
@@ -22,7 +23,10 @@ import {
 
 const PATIENCE = { timeoutMs: PATIENCE_MS };
 
-for (const release of RELEASES.filter((each) => each !== PREVIOUS_RELEASE)) {
+const OLDER = RELEASES.filter((each) => each !== PREVIOUS_RELEASE);
+const LAST_OLDER = OLDER.at(-1)!;
+
+for (const release of OLDER.slice(-fixtureSize(1, OLDER.length))) {
   const missingCommit = await whyAbsent(release);
   test.skipIf(missingCommit !== undefined)(
     missingCommit ?? `nodes of ${release.name} are refused, and upgrade once all are stopped`,
@@ -40,12 +44,7 @@ for (const release of RELEASES.filter((each) => each !== PREVIOUS_RELEASE)) {
       await olderClient.kv.put("before", release.name);
       await nodes.whenWhole();
 
-      // Servers send `takesAtCommit` since the release with format 22.
-      if (release.format < 22) {
-        await expect(connect(nodes.url, PATIENCE)).rejects.toThrow(
-          /^PROTOCOL_VERSION: .* runs a release before 0\.2\.0/,
-        );
-      }
+      await expect(connect(nodes.url, PATIENCE)).rejects.toThrow(refusalOf("127.0.0.1:\\d+"));
 
       // A member and a joining node of the current release refuse to start among older nodes.
       await nodes.stop("n1", "SIGKILL");
@@ -70,7 +69,7 @@ for (const release of RELEASES.filter((each) => each !== PREVIOUS_RELEASE)) {
       // The third comes back on its old release. It gets no entries, and completes no majority.
       await nodes.start("n3", older);
       const logs = (): string => JSON.stringify([nodes.logOf("n1"), nodes.logOf("n2")]);
-      await expect.poll(logs).toMatch(refusalOf("n3"));
+      await expect.poll(logs).toMatch(refusalOf(`(${new URL(nodes.urlOf("n3")).host}|node 3)`));
       await vi.waitFor(() => database.cluster().transferLeadership("n1"), PATIENCE_MS);
       await nodes.stop("n2", "SIGKILL");
       await expect.poll(async () => (await nodes.statusAt("n1")).role).not.toBe("leader");
@@ -89,31 +88,53 @@ for (const release of RELEASES.filter((each) => each !== PREVIOUS_RELEASE)) {
   );
 }
 
-const LAST_OLDER = RELEASES.at(-2)!;
-
 describe("with three releases in one cluster", async () => {
   const missingCommit = (await whyAbsent(LAST_OLDER)) ?? (await whyAbsent(PREVIOUS_RELEASE));
 
   test.skipIf(missingCommit !== undefined)(
-    missingCommit ??
-      "a rolling upgrade does not begin while a member of an unknown release is down",
+    missingCommit ?? "a rolling upgrade does not begin before the cluster has the baseline format",
     async () => {
       const folder = mkdtempSync(join(tmpdir(), "kvs-older-"));
       onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
       const older = await unpackServer(LAST_OLDER);
       const previous = await unpackServer(PREVIOUS_RELEASE);
       await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], older);
-      await nodes.whenWhole();
+      await expect.poll(async () => (await nodes.statusAt("n1")).commitIndex).toBeGreaterThan(0);
       await nodes.stopAll();
       await nodes.start("n2", previous);
       const files = digestsOf(nodes.pathOf("n1"));
 
-      await expect(nodes.start("n1")).rejects.toThrow(/n3 did not respond.*start or remove/);
+      await expect(nodes.start("n1")).rejects.toThrow(
+        /must have data format 25 .* but has format \d+; either run 0\.3\.0 on this node and all others/,
+      );
 
       expect(digestsOf(nodes.pathOf("n1"))).toEqual(files);
-      await nodes.start("n3", previous);
+      await Promise.all(["n1", "n3"].map((name) => nodes.start(name, previous)));
+      await nodes.whenOnBaseline();
+      await nodes.stop("n1");
       await nodes.start("n1");
       await nodes.whenWhole();
+    },
+  );
+
+  test.skipIf(missingCommit !== undefined)(
+    missingCommit ?? "a standby refuses an older primary, and follows it after its upgrade",
+    async () => {
+      const folder = mkdtempSync(join(tmpdir(), "kvs-older-"));
+      onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+      await using nodes = await RunningNodes.start(folder, ["n1"], await unpackServer(LAST_OLDER));
+      const flags = (): string[] => ["--standby-of", nodes.url.replace("/default", "")];
+
+      await using standby = await RunningNodes.start(folder, ["w1"], undefined, flags);
+
+      const log = (): string => JSON.stringify(standby.logOf("w1"));
+      await expect.poll(log).toMatch(refusalOf("127.0.0.1:\\d+"));
+      await nodes.stop("n1");
+      await nodes.start("n1");
+      await using primary = await connect(nodes.url, PATIENCE);
+      await primary.kv.put("after", "the upgrade");
+      await using copy = await connect(standby.url, PATIENCE);
+      await expect.poll(() => copy.kv.get("after")).toBe("the upgrade");
     },
   );
 });
@@ -126,8 +147,8 @@ async function unpackServer(release: Release): Promise<ServerProgram> {
 
 function refusalOf(names: string): RegExp {
   return new RegExp(
-    `on ${names} is older than 0.2.0.*` +
-      "upgrade every node to 0.2.0 first, or stop all nodes and start them on the new version",
+    `on ${names} is older than 0.3.0.*` +
+      "upgrade every node to 0.3.0 first, or stop all nodes and start them on the new version",
   );
 }
 

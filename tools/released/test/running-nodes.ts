@@ -1,8 +1,9 @@
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
-import { type DocumentValue } from "@kvs/codec";
+import { BASELINE_FORMAT, type DocumentValue } from "@kvs/codec/internal";
 import { isKvsError } from "@kvs/env";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol/internal";
 import { type ClusterNode } from "@kvs/server";
@@ -104,6 +105,19 @@ export class RunningNodes implements AsyncDisposable {
   /** The data directory of a node. */
   pathOf(name: string): string {
     return join(this.#folder, name);
+  }
+
+  /** The data format in each node's `node.json`, whose own numbers are higher by one. */
+  get formats(): number[] {
+    return this.names.map((name) => {
+      const line = readFileSync(join(this.pathOf(name), "node.json"), "utf8");
+      return (JSON.parse(line.slice(line.indexOf(" "))) as { format: number }).format - 1;
+    });
+  }
+
+  /** Waits until a cluster of the previous release has raised its format, so that its upgrade can begin. */
+  async whenOnBaseline(): Promise<void> {
+    while (this.formats.some((format) => format < BASELINE_FORMAT)) await wait(20);
   }
 
   /** For a connection that begins with this node. */

@@ -1,8 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
+import { BASELINE_FORMAT, newestFormat } from "@kvs/codec/internal";
+import { noTestHooks } from "@kvs/env/internal";
 import * as protocol from "@kvs/protocol/internal";
 import { type Database } from "@kvs/protocol";
 import { ServerProcess } from "@kvs/server-app/testing";
@@ -45,7 +47,7 @@ afterEach(() => {
 
 const missingCommit = await whyAbsent(PREVIOUS_RELEASE);
 
-describe.skipIf(missingCommit !== undefined)(missingCommit ?? "beside programs of 0.2.0", () => {
+describe.skipIf(missingCommit !== undefined)(missingCommit ?? "beside programs of 0.3.0", () => {
   beforeAll(async () => {
     released = await ReleasedProgram.unpack(PREVIOUS_RELEASE);
     releasedServer = await serverOf(released, PREVIOUS_RELEASE);
@@ -58,7 +60,6 @@ describe.skipIf(missingCommit !== undefined)(missingCommit ?? "beside programs o
 
   testHandshakes();
   testClientsAndData();
-  testNewKeyCalls();
   testClusters();
   testReadReplicas();
   testSharedApplication();
@@ -66,34 +67,6 @@ describe.skipIf(missingCommit !== undefined)(missingCommit ?? "beside programs o
   test("a released client commits through a full connection, and its burst keeps its order", () =>
     commitBehindBurst(folder, connectReleased));
 });
-
-function testNewKeyCalls(): void {
-  test("a released server refuses the new key-value calls, and goes on serving the old ones", async () => {
-    const server = await ServerProcess.start({ dataDir: folder, program: releasedServer });
-    onTestFinished(() => endAll([server]));
-    await using database = await connect(server.url, { timeoutMs: PATIENCE_MS });
-    const { kv } = database;
-    const { version } = await kv.put("a", 1, { ttlMs: 600_000 });
-
-    for (const call of [
-      () => kv.increment("a"),
-      () => kv.expire("a", null),
-      () => kv.getMany(["a"]),
-      () => kv.put("a", 2, { keepTtl: true }),
-      () => kv.batch([{ type: "delete", key: "a", ifVersion: 0 }]),
-      () => kv.watch({ key: "a" }).token(),
-      () => database.transaction(async (tx) => tx.atCommit.increment("a")),
-      async () => (await kv.getEntry("a"))?.expiresAtMs,
-    ])
-      await expect(call()).rejects.toMatchObject({
-        code: "PROTOCOL_UNKNOWN_CODE",
-        outcome: "none",
-      });
-
-    await kv.put("b", 1);
-    expect(await kv.getEntry("a")).toEqual({ value: 1, version });
-  });
-}
 
 function testReadReplicas(): void {
   test("a released client works with a cluster that has a read replica, also through that replica", async () => {
@@ -116,26 +89,6 @@ function testReadReplicas(): void {
 }
 
 function testSharedApplication(): void {
-  test("a current client migrates on a released server, which cannot fence its writes", async () => {
-    await using nodes = await RunningNodes.start(folder, ["n1"], releasedServer);
-    await using current = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-    const run = (step: protocol.MigrationStep): Promise<void> =>
-      step.alter((db) =>
-        db.collection("users").updateOne({}, { $inc: { runs: 1 } }, { upsert: true }),
-      );
-    const collections = { users: { indexes: [{ key: "runs" }] } };
-
-    await protocol.migrate(
-      current,
-      { collections, migrations: [{ name: "count", run }] },
-      { ttlMs: PATIENCE_MS },
-    );
-
-    expect(await current.collection("users").countDocuments({ runs: 1 }, { hint: "runs_1" })).toBe(
-      1,
-    );
-  });
-
   test.each(["released", "current"])(
     "clients of both releases share migrations, rules, jobs and leases on a %s server",
     async (server) => {
@@ -207,25 +160,11 @@ function testSchedules(): void {
 
     expect(await queue.schedules()).toMatchObject([{ ...everySecond, runAt: expect.any(Date) }]);
   });
-
-  test("a released server refuses schedules and the new options of a job", async () => {
-    await using nodes = await RunningNodes.start(folder, ["n1"], releasedServer);
-    await using current = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
-    const queue = current.queue("mail");
-    const refusal = { code: "PROTOCOL_UNKNOWN_CODE" };
-
-    await expect(queue.schedule("tick", everySecond)).rejects.toMatchObject(refusal);
-    for (const options of [{ runAt: new Date(0) }, { attempts: 1 }, { timeoutMs: 1 }])
-      await expect(queue.add(1, options)).rejects.toMatchObject(refusal);
-
-    await queue.add(1, { key: "a" });
-    expect([(await queue.get("a"))?.state, await queue.cancel("a")]).toEqual(["ready", true]);
-  });
 }
 
 function testHandshakes(): void {
   test("messages of handshakes and clusters are the same bytes, and mean the same to both", () => {
-    const before = released.load("packages/protocol/src/index.ts") as typeof protocol;
+    const before = released.load("packages/protocol/src/internal.ts") as typeof protocol;
     const member = { id: 1, name: "n1", address: "[::1]:5000" };
     const progress = { isLeader: true, hasJoined: true, matchIndex: 2 ** 40, isActive: false };
     const status = { clusterId: 2 ** 47 + 1, nodeName: "n1", role: "leader" } as const;
@@ -329,21 +268,15 @@ async function verify(nodes: RunningNodes): Promise<object> {
   return { verdict, ...Object.fromEntries(copies.map(({ name, state }) => [name, state])) };
 }
 
-/** The data format in a node's `node.json`, whose own numbers are higher by one. */
-function formatOf(nodes: RunningNodes, name: string): number {
-  const line = readFileSync(join(nodes.pathOf(name), "node.json"), "utf8");
-  return (JSON.parse(line.slice(line.indexOf(" "))) as { format: number }).format - 1;
-}
-
 async function makeLeader(nodes: RunningNodes, name: string): Promise<void> {
   await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
   await vi.waitFor(() => database.cluster().transferLeadership(name), PATIENCE_MS);
 }
 
 function testClusters(): void {
-  test("three nodes and a standby are upgraded one by one under writes, lose none, and end on format 25", async () => {
+  test("three nodes and a standby are upgraded one by one under writes, lose none, and end on the newest format", async () => {
     await using nodes = await RunningNodes.start(folder, NAMES, releasedServer);
-    await nodes.whenWhole();
+    await nodes.whenOnBaseline();
     const standbyFlags = (): string[] => ["--standby-of", nodes.url.replace("/default", "")];
     await using standby = await RunningNodes.start(folder, ["w1"], releasedServer, standbyFlags);
     const writers = [
@@ -364,15 +297,11 @@ function testClusters(): void {
       await nodes.whenWhole();
       await untilAllWrote();
     };
-    const formats = (): number[] => [
-      ...NAMES.map((name) => formatOf(nodes, name)),
-      formatOf(standby, "w1"),
-    ];
 
     await untilAllWrote();
     await exchange(standby, "w1", "SIGTERM");
     await exchange(nodes, "n1", "SIGKILL");
-    // While the releases are mixed, a node can go back to 0.2.0.
+    // While the releases are mixed, a node can go back to the previous release.
     await exchange(nodes, "n1", "SIGTERM", releasedServer);
     await exchange(nodes, "n1", "SIGTERM");
     await makeLeader(nodes, "n1");
@@ -382,12 +311,11 @@ function testClusters(): void {
     await makeLeader(nodes, "n3");
     await writeWithFeatures(client, features);
     await expect.poll(() => verify(nodes)).toEqual(ALL_AGREE);
-    expect(formats().slice(0, 3)).toEqual([24, 24, 24]);
+    expect(new Set(nodes.formats)).toEqual(new Set([BASELINE_FORMAT]));
     await exchange(nodes, "n3", "SIGTERM");
 
-    // For its first seconds, n3 still holds the format back for followers that may reconnect.
-    await client.queue("mail").schedule("new year", { cron: "0 0 1 1 *", data: null });
-    await expect.poll(formats).toEqual([25, 25, 25, 25]);
+    const formats = (): Set<number> => new Set([...nodes.formats, ...standby.formats]);
+    await expect.poll(formats).toEqual(new Set([newestFormat(noTestHooks)]));
     await untilAllWrote();
     await Promise.all(writers.map((writer) => writer.stop()));
     expect(await verify(nodes)).toEqual(ALL_AGREE);
@@ -395,29 +323,31 @@ function testClusters(): void {
       await using database = await connect(url, { timeoutMs: PATIENCE_MS, spreadReads: true });
       for (const writer of writers) await writer.expectAll(database);
     }
-    await nodes.stop("n3");
-    await expect(nodes.start("n3", releasedServer)).rejects.toThrow("a different version of KVS");
   });
 
-  test("a current node joins a released leader, a released node joins the current one, and both get all data", async () => {
-    await using nodes = await RunningNodes.start(folder, ["n1"], releasedServer);
-    const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
-    await writer.until(60); // as a rule the log is cut by then, and a new node is sent an image
+  test(
+    "a current node joins a released leader, a released node joins the current one, and both get all data",
+    { tags: "deep" },
+    async () => {
+      await using nodes = await RunningNodes.start(folder, ["n1"], releasedServer);
+      const writer = new Writer("any", await connect(nodes.url, { timeoutMs: PATIENCE_MS }));
+      await writer.until(60); // as a rule the log is cut by then, and a new node is sent an image
 
-    await nodes.join("n2");
-    await nodes.whenWhole();
-    await makeLeader(nodes, "n2");
-    await nodes.join("n3", releasedServer);
+      await nodes.join("n2");
+      await nodes.whenWhole();
+      await makeLeader(nodes, "n2");
+      await nodes.join("n3", releasedServer);
 
-    await nodes.whenWhole();
-    await writer.until(writer.written + 10);
-    await writer.stop();
-    for (const name of ["n2", "n3"]) {
-      const options = { timeoutMs: PATIENCE_MS, spreadReads: true };
-      await using database = await connect(nodes.urlOf(name), options);
-      await writer.expectAll(database);
-    }
-  });
+      await nodes.whenWhole();
+      await writer.until(writer.written + 10);
+      await writer.stop();
+      for (const name of ["n2", "n3"]) {
+        const options = { timeoutMs: PATIENCE_MS, spreadReads: true };
+        await using database = await connect(nodes.urlOf(name), options);
+        await writer.expectAll(database);
+      }
+    },
+  );
 }
 
 /** Ends what a test that failed left running. */
@@ -483,7 +413,6 @@ class Writer {
     while (!this.#isStopping) {
       const at = this.written;
       await database.kv.put([this.#name, at], at);
-      // From format 25 on, the row has the length of `lines`, which a released leader cannot read.
       const documents = database.collection(this.#name);
       await documents.insert({ _id: `${at}`, lines: ["x".repeat(1100)], at });
       expect(await documents.count({ at: { $gte: 0 } })).toBe(at + 1);

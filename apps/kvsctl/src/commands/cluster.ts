@@ -17,8 +17,6 @@ import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../inv
 
 /** Time for another node to say what it knows. */
 const STATUS_MS = 1000;
-/** Shown for a node that responds without a version, as all releases before 0.2.0 do. */
-const UNREPORTED_VERSION = "unknown";
 /** Between two looks whether a node is gone. */
 const POLL_MS = 200;
 
@@ -73,8 +71,7 @@ async function printNodes(
 ): Promise<void> {
   const hasLocations = status.members.some((member) => locationText(member) !== "");
   const location = hasLocations ? ["location"] : [];
-  const versionOf = (name: string): string =>
-    reports.has(name) ? (reports.get(name)!.serverVersion ?? UNREPORTED_VERSION) : "";
+  const versionOf = (name: string): string => reports.get(name)?.serverVersion ?? "";
   await output.table(
     ["node", "address", "role", "state", "log", "behind", ...location, "version"],
     status.members.map((member) => [

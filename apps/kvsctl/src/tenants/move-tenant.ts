@@ -16,8 +16,7 @@ import {
   type MoveStep,
   SCRAM_ITERATIONS_MIN,
   type ScramVerifier,
-  SCRAM_SHORT_SALT_BYTES,
-  deriveVerifier,
+  scramVerifier,
 } from "@kvs/protocol/internal";
 import { executorOf } from "../collection-copy.ts";
 import { CommandFailure } from "../invocation.ts";
@@ -103,12 +102,7 @@ export async function newLogin(
     hashesOf(environment),
     toHex(environment.random.fill(new Uint8Array(20))),
   ];
-  // Every release accepts a short salt, and no driver of MongoDB logs in as this user.
-  const salt = environment.random.fill(new Uint8Array(SCRAM_SHORT_SALT_BYTES));
-  const verifier = await deriveVerifier(hashes, password, {
-    salt,
-    iterations: SCRAM_ITERATIONS_MIN,
-  });
+  const verifier = await scramVerifier(hashes, environment.random, password, SCRAM_ITERATIONS_MIN);
   return { password, verifier };
 }
 

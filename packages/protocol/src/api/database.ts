@@ -23,8 +23,11 @@ import {
   ExecutorFeed,
   type WatchOptions,
 } from "./change-feed.ts";
-import { setChangeRetention } from "./change-retention.ts";
-import type { ChangeLogStatus, ChangeRetention } from "../requests/change-requests.ts";
+import {
+  type ChangeLogStatus,
+  type ChangeRetention,
+  checkedRetention,
+} from "../requests/change-requests.ts";
 import { Declarations } from "./collections/declarations.ts";
 import type { Collection } from "./collections/collection.ts";
 import {
@@ -523,7 +526,8 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   async setChangeRetention(given: ChangeRetention): Promise<void> {
-    await setChangeRetention(this.#calls, given);
+    checkedRetention(given);
+    await this.#calls.execute({ type: "setChangeRetention", retention: { ...given } }, PLAIN);
   }
 
   async begin(options?: Isolation | TransactionOptions): Promise<ExecutorTransaction> {
@@ -639,7 +643,6 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   async compact(options?: CompactOptions): Promise<CompactionResult> {
     const { convert = false } = COMPACT_OPTIONS.read(options);
     checkFlag("convert", convert);
-    if (convert) await this.#calls.execute({ type: "raiseFormat" }, PLAIN);
     return compactStore(this.executor, PLAIN);
   }
 

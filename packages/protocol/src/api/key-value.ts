@@ -23,7 +23,6 @@ import {
 } from "./call-options.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import { type KeyChange, type KeyWatchOptions, watchKeys } from "./key-feed.ts";
-import { protocolError } from "../base/protocol-error.ts";
 import { type BatchOperation, checkAmount, checkKeyCount } from "../requests/key-requests.ts";
 import {
   BATCH_OPERATIONS_MAX,
@@ -466,19 +465,10 @@ function readsKey({ ifVersion, keepTtl }: PutOptions): boolean {
   return ifVersion !== undefined || keepTtl === true;
 }
 
-function valueEntryOf<V>({ value, version, expiresAtMs }: RawEntry): ValueEntry<V> {
+function valueEntryOf<V>({ value, version, expiresAtMs = 0 }: RawEntry): ValueEntry<V> {
   const entry = { value: decodeDocument(value) as V, version };
-  // An unknown expiry must not look like none. Only a caller who reads the property gets the error.
-  if (expiresAtMs === undefined) return Object.defineProperty(entry, "expiresAtMs", UNKNOWN_EXPIRY);
   return expiresAtMs === 0 ? entry : { ...entry, expiresAtMs };
 }
-
-const UNKNOWN_EXPIRY: PropertyDescriptor = {
-  get(): never {
-    const message = "this server does not report when a key expires; upgrade the server";
-    throw protocolError("PROTOCOL_UNKNOWN_CODE", message);
-  },
-};
 
 /** Adds the methods of a `KeyScan` to a generator, which stays one: programs call its `next` and `return`. */
 function keyScanOf<V, K>(

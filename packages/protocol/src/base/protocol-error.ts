@@ -48,9 +48,8 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  * - `JOIN_TOKEN_USED`: another node has already joined with this token; create one for each node.
  * - `CLUSTER_CHANGING` (retryable): another membership change is in progress; retry when it is complete.
  * - `CLUSTER_FULL`: the cluster has its maximum number of nodes; remove one, or raise `cluster.max_cluster_size`.
- * - `CLUSTER_VERSION`: a node is too old for this feature or data format, or did not respond when
- *   asked for its version. Upgrade or start the node that the message names. A call that needs
- *   a new data format is retried until its timeout.
+ * - `CLUSTER_VERSION`: a node is too old for this release or data format, or did not respond when
+ *   asked for its version. Upgrade or start the nodes that the message names.
  * - `NODE_EXISTS`: a working node has this name or address; choose another, or remove that node first.
  * - `NODE_NEEDED`: removing this node would leave too few nodes; start or add other nodes first.
  *

@@ -55,10 +55,7 @@ export function objectOf({ id, data, whole }: FoundDocument): DocumentObject {
 export interface RawEntry {
   readonly value: Uint8Array;
   readonly version: number;
-  /**
-   * When the value expires, in milliseconds since 1970, or 0 if it never does. Absent if the
-   * database does not report it, like a server of release 0.2.0.
-   */
+  /** When the value expires, in milliseconds since 1970. It is 0 or absent if the value never does. */
   readonly expiresAtMs?: number | undefined;
 }
 

@@ -162,7 +162,7 @@ export type CatalogRequest =
   | {
       readonly type: "collections";
       readonly name?: string | undefined;
-      /** Asks for `CollectionDescription.sizes`. A server of release 0.2.0 ignores it. */
+      /** Asks for `CollectionDescription.sizes`. */
       readonly hasSizes?: boolean | undefined;
     }
   | {

@@ -238,7 +238,7 @@ function readWatch(reader: FrameReader): WatchFields {
   return { ...fields, selection: bytes && new Encoded(bytes) };
 }
 
-/** An omitted setting is sent as "" or 0, which a server of release 0.2.0 refuses with `BAD_OPTION`. */
+/** An omitted setting is sent as "" or 0. */
 function writeRetention(frame: FrameWriter, retention: ChangeRetention): void {
   frame.text(retention.mode ?? "");
   frame.uint(retention.maxAgeMs ?? 0);

@@ -24,7 +24,7 @@ export type FollowRequest =
       readonly isConfirmed: boolean;
       /** Whether the change log is read on the follower. */
       readonly isWatched: boolean;
-      /** The newest data format that the follower and its own followers know. Release 0.2.0 omits it. */
+      /** The newest data format that the follower and its own followers know. Releases before 0.3.0 omit it. */
       readonly newestFormat?: number | undefined;
     }
   | {

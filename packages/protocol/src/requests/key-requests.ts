@@ -299,7 +299,7 @@ export const KEY_ROWS: RequestRows<{
     }),
     answer: NUMBER,
   },
-  /** A server of release 0.2.0 would ignore further fields of a `batch`, so conditions have their own request. */
+  /** A `batch` whose operations may have conditions. */
   batchIf: {
     code: 8,
     forTenants: ({ operations }) => unlessAllDelete(operations),

@@ -10,7 +10,7 @@
  *    or by another worker on behalf of a dead one.
  * 3. No answer is stored. A worker that has lost one finds unknown claims in the next, and gives them back.
  *
- * `scheduleJobs` is `addJobs` with the further members of `AddedJob`, which a server of release 0.2.0 must not ignore.
+ * `scheduleJobs` is `addJobs` with the further members of `AddedJob`.
  *
  * Format: docs/formats/queues.md.
  */

@@ -28,10 +28,7 @@ export interface StoreAnswers {
 }
 
 export interface CompactOptions {
-  /**
-   * Makes a server of release 0.2.0 convert values above 1.3 KB to the layout of data format 24, which takes less space.
-   * Later releases convert them in every compaction. Default: false.
-   */
+  /** Has no effect, because every compaction converts long values to the current layout. */
   readonly convert?: boolean | undefined;
 }
 
@@ -126,7 +123,7 @@ export const STORE_ROWS: RequestRows<{
     read: () => ({ type: "compact" }),
     answer: COMPACTED,
   },
-  // Makes a server of release 0.2.0 turn on format 24. Later releases have that format from their start.
+  // Clients of release 0.3.0 send it before they compact with `convert`. It has no effect.
   raiseFormat: {
     code: 6,
     access: "admin",

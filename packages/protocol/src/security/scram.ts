@@ -13,7 +13,7 @@
  * The messages are texts, so that any protocol can carry them.
  */
 import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
-import { type Hashes, type KvsError, type Random, isKvsError } from "@kvs/env";
+import { type Hashes, type KvsError, type Random } from "@kvs/env";
 import { protocolError } from "../base/protocol-error.ts";
 
 /** What a server keeps of a password. Whoever reads it cannot log in with it, but can test guesses. */
@@ -32,7 +32,7 @@ export const SCRAM_ITERATIONS_MIN = 4096;
 export const SCRAM_ITERATIONS_MAX = 2_000_000;
 /** libmongoc, on which MongoDB's drivers for C, C++ and PHP are built, accepts no other length. */
 export const SCRAM_SALT_BYTES = 28;
-/** The salt length of accounts from release 0.2.0 and earlier. Those releases store no other. */
+/** The salt length of accounts whose password was set with a release before 0.3.0. */
 export const SCRAM_SHORT_SALT_BYTES = 16;
 const NONCE_BYTES = 18;
 
@@ -55,25 +55,6 @@ export async function deriveVerifier(
 ): Promise<ScramVerifier> {
   const { storedKey, serverKey } = scramKeys(hashes, await saltPassword(hashes, password, salting));
   return { ...salting, storedKey, serverKey };
-}
-
-/**
- * Derives the verifier of a new password, and passes it to `send`. A cluster that has not finished
- * its upgrade from 0.2.0 refuses the salt. `send` is then called again, with a short salt.
- */
-export async function sendNewVerifier<T>(
-  hashes: Hashes,
-  random: Random,
-  password: string,
-  send: (verifier: ScramVerifier) => Promise<T>,
-): Promise<T> {
-  try {
-    return await send(await scramVerifier(hashes, random, password));
-  } catch (error) {
-    if (!isKvsError(error, "BAD_OPTION") || error.details["option"] !== "salt") throw error;
-    const salt = random.fill(new Uint8Array(SCRAM_SHORT_SALT_BYTES));
-    return send(await deriveVerifier(hashes, password, { salt, iterations: SCRAM_ITERATIONS }));
-  }
 }
 
 /** How a password is salted. */

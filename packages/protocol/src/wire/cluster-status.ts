@@ -24,10 +24,12 @@ export interface ClusterStatus extends SiteState {
   readonly nodeName: string;
   /** The member id of this node. Absent if the server is no member of a cluster. */
   readonly nodeId?: number;
-  /** The version of this node's program, such as "0.2.0". Releases before 0.2.0 omit it. */
+  /** The version of this node's program, such as "0.3.0". */
   readonly serverVersion?: string;
-  /** The release of a member, as in its handshakes. Members of 0.2.0 and earlier omit it. */
+  /** The release of a member, as in its handshakes. Members of releases before 0.3.0 omit it. */
   readonly release?: string;
+  /** The format of a member's data. Members of release 0.3.0 omit it. */
+  readonly dataFormat?: number;
   /** The current role of this node. */
   readonly role: NodeRole;
   /** The current Raft term of this node. */
@@ -51,7 +53,7 @@ export interface ClusterStatus extends SiteState {
   readonly preferredRegion?: string;
   /** Which losses the cluster survives at the moment. Only the leader of a cluster with regions or zones reports it. */
   readonly survival?: Survival;
-  /** The delays that this node observes. Absent on older servers, read replicas and standby nodes. */
+  /** The delays that this node observes. Absent on read replicas and standby nodes. */
   readonly timing?: NodeTiming;
   /**
    * Whether this node currently declines to take over leadership for its region, because it is
@@ -299,6 +301,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     nodeId: z.optional(countSchema()),
     serverVersion: z.optional(z.string()),
     release: z.optional(z.string()),
+    dataFormat: z.optional(countSchema()),
     role: z.enum(NODE_ROLES),
     term: countSchema(),
     leaderName: z.optional(z.string()),

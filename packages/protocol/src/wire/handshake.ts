@@ -1,5 +1,5 @@
 import type { DocumentObject } from "@kvs/codec";
-import type { CompressionMethod } from "@kvs/env";
+import { type CompressionMethod, describeOlderNodes } from "@kvs/env/internal";
 import * as z from "zod/mini";
 import type { SiteState } from "./cluster-status.ts";
 import { HELLO_BYTES_MAX, PROTOCOL_VERSION } from "../base/limits.ts";
@@ -15,7 +15,7 @@ export interface Hello {
   readonly database: string;
   /** Name and version of the client's software, for logs. */
   readonly client: string;
-  /** The client's release of KVS, such as "0.3.0". Clients of 0.2.0 and earlier omit it. */
+  /** The client's release of KVS, such as "0.3.0". Other clients may omit it. */
   readonly release?: string | undefined;
   /** Whether the client wants notes of the data's version with its answers. Default: false. */
   readonly takesNotes?: boolean;
@@ -78,7 +78,7 @@ export interface Welcome extends SiteState {
   readonly version: number;
   /** Name of the node. */
   readonly nodeId: string;
-  /** The server's release of KVS, such as "0.3.0". Servers of 0.2.0 and earlier omit it. */
+  /** The server's release of KVS, such as "0.3.0". Clients refuse a server that omits it. */
   readonly release?: string | undefined;
   /** Whether the database supports sessions, so that writes may be sent again. Default: false. */
   readonly hasSessions?: boolean;
@@ -86,7 +86,7 @@ export interface Welcome extends SiteState {
   readonly leaderAddress?: string | undefined;
   /** Whether the server reads notes of which requests are traced. Default: false. */
   readonly takesTraces?: boolean;
-  /** Whether the server knows AT_COMMIT, and the count of writes in a COMMIT. Clients refuse a server that does not. */
+  /** Whether the server knows AT_COMMIT, and the count of writes in a COMMIT. Clients of release 0.3.0 require it. */
   readonly takesAtCommit?: boolean;
   /** Present if the server takes BEGIN_AHEAD. The id of such a transaction is this text and its serial. */
   readonly transactionPrefix?: string | undefined;
@@ -288,6 +288,16 @@ export function readWelcome(bytes: Uint8Array): Welcome {
   const welcome = WELCOME.read(bytes);
   if (welcome.version !== PROTOCOL_VERSION) throw noCommonVersion([welcome.version]);
   return welcome;
+}
+
+/**
+ * Checks the welcome that opens a connection. An older server would ignore parts of some requests.
+ *
+ * @throws {KvsError} `PROTOCOL_VERSION` if the server runs a release before 0.3.0.
+ */
+export function checkServerRelease({ release }: Welcome, address: string): void {
+  if (release !== undefined) return;
+  throw protocolError("PROTOCOL_VERSION", describeOlderNodes(address), { details: { address } });
 }
 
 /**

@@ -65,14 +65,6 @@ export interface EngineDependencies {
   readonly isReadOnly?: boolean;
   /** A database whose changes stay out of the change log. */
   readonly unloggedDatabase?: string;
-  /**
-   * Resolves once everybody who keeps the data has this format, permanently. Absent: the format cannot be raised.
-   *
-   * @throws {KvsError} `CLUSTER_VERSION` while a node is too old or does not respond; `NOT_LEADER`; errors of the disk.
-   */
-  readonly raiseFormat?: ((format: number) => Promise<void>) | undefined;
-  /** Returns a format that `raiseFormat` is known to have reached, without raising it or waiting. */
-  readonly enabledFormat?: (() => number) | undefined;
   /** For sorts that have no room in memory; without it they are refused. */
   readonly temporaryFile?: () => Promise<TemporaryFile>;
   checkpoint(): Promise<void>;
@@ -141,8 +133,6 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       thresholds: thresholdsOf(environment.hooks),
       log,
       changes,
-      raiseFormat: deps.raiseFormat,
-      enabledFormat: deps.enabledFormat,
     };
     this.#rows = new RowStore({ ...rowParts, trace });
     this.#spaces = new SpaceList(this.#rows, deps.isReadOnly);

@@ -377,7 +377,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     await this.#deps.engine.checkpoint();
   }
 
-  /** Clients of release 0.2.0 ask for format 24 before they compact. Every writable store has it. */
+  /** Clients of release 0.3.0 send this before they compact with `convert`. It has no effect. */
   raiseFormat(): Promise<undefined> {
     return Promise.resolve(undefined);
   }

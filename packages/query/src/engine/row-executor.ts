@@ -322,8 +322,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   checkSchema(request: RequestOf<"checkSchema">): Promise<Answers["checkSchema"]> {
-    const defaults = this.documents.catalogs.fillsDefaults ? request.defaults : undefined;
-    return checkSchema(this.documents.source(request.collection), { ...request, defaults });
+    return checkSchema(this.documents.source(request.collection), request);
   }
 
   adviseRules(request: RequestOf<"adviseRules">): Promise<Answers["adviseRules"]> {

@@ -1,6 +1,5 @@
 import {
   type DocumentObject,
-  FORMAT_25,
   type MemberNames,
   decodeExact,
   encodeDocument,
@@ -264,11 +263,6 @@ export class Catalogs extends ManyFields {
     this.backlogs = new Backlogs(rows);
     this.sequences = new Sequences(rows);
     this.versions = new VersionFloors(rows, listedOf);
-  }
-
-  /** Whether every node that may lead fills in defaults. Release 0.2.0 ignores them. */
-  get fillsDefaults(): boolean {
-    return this.#rows.format >= FORMAT_25;
   }
 
   /** Gets the warnings of schemas. */

@@ -7,21 +7,16 @@
  * 2. The commit of a user's drop has the markers too, which makes a full disk accept it.
  * 3. `forgetDropped` repeats the markers in the commit that removes the spaces from their catalog.
  *    That covers failed builds, replaced indexes, a failed `$out`, and the drops of older formats.
- * 4. Markers need format 25. Until a cluster has that, the catalog keeps the spaces listed.
+ * 4. A store that has kept an old format gets no markers. By rule 2, they would not wait for its upgrade.
  */
-import { FORMAT_25 } from "@kvs/codec/internal";
 import { type Mutation, dropSpace } from "@kvs/txn/internal";
 import { type RowStore } from "../rows/row-store.ts";
 import { type Catalog, type CatalogEntry, type Catalogs } from "./catalog.ts";
 import { versionRowRemovals } from "./version-floors.ts";
 
 /** Returns the markers for what the entry of a collection lists as dropped, or none by rule 4. */
-export async function dropMarkers(
-  rows: RowStore,
-  space: number,
-  entry: CatalogEntry,
-): Promise<Mutation[]> {
-  if (!hasDropped(entry) || !(await canDropSpaces(rows))) return [];
+export function dropMarkers(rows: RowStore, space: number, entry: CatalogEntry): Mutation[] {
+  if (rows.hasOldFormat) return [];
   const indexes = entry.indexes.filter(({ state }) => state === "dropping");
   const spaces = indexes.map((index) => index.space);
   return (entry.isDropped === true ? [space, ...spaces] : spaces).map(dropSpace);
@@ -30,11 +25,6 @@ export async function dropMarkers(
 /** Whether the entry is that of a dropped collection, or lists a dropped index. */
 export function hasDropped({ isDropped, indexes }: CatalogEntry): boolean {
   return isDropped === true || indexes.some(({ state }) => state === "dropping");
-}
-
-/** Rule 4. It may finish a raise of the format, but begins none, because a drop can do without. */
-export async function canDropSpaces(rows: RowStore): Promise<boolean> {
-  return rows.format >= FORMAT_25 && (await rows.hasFormat25());
 }
 
 /**
@@ -50,7 +40,7 @@ export async function forgetDropped(
   catalog: Catalog,
 ): Promise<boolean> {
   const { space, entry } = catalog;
-  const markers = await dropMarkers(rows, space, entry);
+  const markers = dropMarkers(rows, space, entry);
   if (markers.length === 0) return false;
   const indexes = entry.indexes.filter(({ state }) => state !== "dropping");
   const rest = entry.isDropped === true ? undefined : { ...entry, indexes };

@@ -51,7 +51,7 @@ interface CommonAccess {
   readonly slowQueries: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;
   readonly thresholds: Thresholds;
-  /** Whether new rows may have the lengths of their containers, which release 0.2.0 cannot read. */
+  /** Whether new rows may have the lengths of their containers. */
   readonly mayRecordLengths: boolean;
   /** The newest timestamp that its reads see. */
   readonly publishedTs: Timestamp;

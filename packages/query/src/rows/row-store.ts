@@ -1,4 +1,4 @@
-import { ByteSlabs, FORMAT_25 } from "@kvs/codec/internal";
+import { BASELINE_FORMAT, ByteSlabs } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Clock,
@@ -13,15 +13,9 @@ import {
   type Trace,
   TurnBudget,
   type ValueSource,
-  isKvsError,
   noTrace,
 } from "@kvs/env/internal";
-import {
-  type NumberedWrite,
-  type RequestContext,
-  UuidSource,
-  protocolError,
-} from "@kvs/protocol/internal";
+import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protocol/internal";
 import {
   type ChangeStage,
   type CommitLog,
@@ -97,10 +91,6 @@ export interface RowStoreDependencies {
   readonly trace?: Trace;
   readonly log: Pick<CommitLog, "nowMs" | "requireNew" | "admit" | "passOver">;
   readonly changes?: ChangeStage;
-  /** As `EngineDependencies.raiseFormat`. */
-  readonly raiseFormat?: ((format: number) => Promise<void>) | undefined;
-  /** As `EngineDependencies.enabledFormat`. */
-  readonly enabledFormat?: (() => number) | undefined;
 }
 
 /**
@@ -131,8 +121,6 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly #copies = new ByteSlabs();
   readonly #log: RowStoreDependencies["log"];
   readonly #changes: ChangeStage | undefined;
-  readonly #raiseFormat: RowStoreDependencies["raiseFormat"];
-  readonly #enabledFormat: RowStoreDependencies["enabledFormat"];
   #openWalks = 0;
 
   constructor(deps: RowStoreDependencies) {
@@ -155,8 +143,6 @@ export class RowStore extends ManyFields implements StoreAccess {
     this.transactions = deps.transactions;
     this.#log = deps.log;
     this.#changes = deps.changes;
-    this.#raiseFormat = deps.raiseFormat;
-    this.#enabledFormat = deps.enabledFormat;
   }
 
   /** The newest timestamp that readers see. */
@@ -164,13 +150,16 @@ export class RowStore extends ManyFields implements StoreAccess {
     return this.#rows.publishedTs;
   }
 
-  /** The data format of this copy of the store. Reading it raises nothing. */
-  get format(): number {
-    return this.#rows.format ?? 0;
+  /**
+   * Whether the store has kept a format below the baseline, because its disk is full or its changes stay in memory.
+   * Background work then stores no form of the baseline, so that a copy of the store suits the release that wrote it.
+   */
+  get hasOldFormat(): boolean {
+    return (this.#rows.format ?? 0) < BASELINE_FORMAT;
   }
 
   get mayRecordLengths(): boolean {
-    return this.shortcuts["row-lengths"].isOn && (this.#enabledFormat?.() ?? 0) >= FORMAT_25;
+    return this.shortcuts["row-lengths"].isOn;
   }
 
   /** Walks that have begun and not ended. */
@@ -188,33 +177,6 @@ export class RowStore extends ManyFields implements StoreAccess {
 
   readMs(): number {
     return this.nowMs();
-  }
-
-  /**
-   * Whether forms that release 0.2.0 would misread may be stored. It raises the format if it can, and once true it stays true.
-   *
-   * @throws {KvsError} `NOT_LEADER`; errors of the disk.
-   */
-  async hasFormat25(): Promise<boolean> {
-    if (this.#raiseFormat === undefined) return false;
-    try {
-      await this.#raiseFormat(FORMAT_25);
-      return true;
-    } catch (error) {
-      if (!isKvsError(error, "CLUSTER_VERSION")) throw error;
-      return false;
-    }
-  }
-
-  /**
-   * Like `hasFormat25`, for a request that cannot do without the format.
-   *
-   * @throws {KvsError} `CLUSTER_VERSION`, which names the nodes that hold it back; `NOT_LEADER`; errors of the disk.
-   */
-  async requireFormat25(): Promise<void> {
-    if (this.#raiseFormat === undefined)
-      throw protocolError("CLUSTER_VERSION", "this store cannot be raised to data format 25");
-    await this.#raiseFormat(FORMAT_25);
   }
 
   begin(isOrdered?: boolean): WriteCall {

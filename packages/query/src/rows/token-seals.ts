@@ -6,10 +6,9 @@
  *
  * 1. The keys are the secret in the counter of spaces, so all nodes have them, also after a restart.
  * 2. The nonce is an HMAC of the scope and the bytes. Equal pages therefore have equal tokens.
- * 3. A store of an older release has no secret, and its tokens are plain, because older nodes must read them. The engine that
- *    writes adds the secret once the store has format 25, and asks for that format when a query first needs a token.
+ * 3. A store of a release before 0.3.0 has no secret, and its tokens are plain until the engine that writes has added one.
  */
-import { FORMAT_25, compareBytes, concatBytes, encodeDocument } from "@kvs/codec/internal";
+import { compareBytes, concatBytes, encodeDocument } from "@kvs/codec/internal";
 import {
   type Cipher,
   type Environment,
@@ -29,11 +28,11 @@ const PADDING_BYTES = 32;
 const PADDING_MARK = 0x80;
 /** How often a store without a secret checks whether it can get one. */
 const RETRY_MS = 10_000;
-/** How long the first queries wait for the secret. A member of the cluster may be down. */
+/** How long a query waits for the first attempt to add the secret. The cluster may have no majority. */
 const WAIT_MS = 1000;
 
 type SealEnvironment = Pick<Environment, "clock" | "random" | "ciphers" | "hashes">;
-type CounterSource = Pick<Store, "read"> & Partial<Pick<Store, "format">>;
+type CounterSource = Pick<Store, "read">;
 
 /** Finds the seal of one store. */
 export class TokenSeals {
@@ -42,8 +41,8 @@ export class TokenSeals {
   #seal: TokenSeal | undefined;
   /** Present in the engine that writes. */
   #task: BackgroundTask | undefined;
-  /** Present once a query has needed the secret. It resolves after the first attempt to add it. */
-  #demand: { readonly waited: Promise<unknown>; readonly resolve: () => void } | undefined;
+  /** Resolves after the first attempt to add the secret. */
+  #firstAttempt: Promise<unknown> | undefined;
 
   /** @param source The store's newest rows, also for a query of the past. */
   constructor(environment: SealEnvironment, source: CounterSource) {
@@ -54,24 +53,20 @@ export class TokenSeals {
   /** @returns `undefined` if the store has no secret yet. */
   async current(): Promise<TokenSeal | undefined> {
     const stored = await this.#stored();
-    if (stored !== undefined || this.#task === undefined) return stored;
-    if (this.#demand === undefined) {
-      const { promise, resolve } = Promise.withResolvers<void>();
-      this.#demand = { waited: within(this.#environment.clock, WAIT_MS, promise), resolve };
-      this.#task.wake();
-    }
-    await this.#demand.waited;
+    if (stored !== undefined || this.#firstAttempt === undefined) return stored;
+    await within(this.#environment.clock, WAIT_MS, this.#firstAttempt);
     return this.#stored();
   }
 
   /** Begins rule 3, in the engine that writes. */
   start(rows: RowStore): void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#firstAttempt = promise;
     this.#task = new BackgroundTask(this.#environment.clock, async () => {
-      const demand = this.#demand;
       try {
-        return (await this.#tryAddSecret(rows, demand !== undefined)) ? undefined : RETRY_MS;
+        return (await this.#tryAddSecret(rows)) ? undefined : RETRY_MS;
       } finally {
-        demand?.resolve();
+        resolve();
       }
     });
     this.#task.wake();
@@ -91,11 +86,10 @@ export class TokenSeals {
   }
 
   /** @returns False if the store still needs a secret. */
-  async #tryAddSecret(rows: RowStore, mayRaiseFormat: boolean): Promise<boolean> {
+  async #tryAddSecret(rows: RowStore): Promise<boolean> {
     const row = await this.#source.read(COUNTER_ROW);
     if (row === undefined || decodeCounter(row).secret !== undefined) return true;
-    if (!mayRaiseFormat && (this.#source.format ?? 0) < FORMAT_25) return false;
-    if (!(await rows.hasFormat25())) return false;
+    if (rows.hasOldFormat) return false;
     const evaluate = async (): Promise<readonly Mutation[]> => {
       const { space, secret } = decodeCounter((await rows.readForWrite(COUNTER_ROW))!);
       return secret === undefined ? [putCounter({ space, secret: drawSecret(rows.random) })] : [];

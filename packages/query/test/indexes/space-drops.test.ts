@@ -7,7 +7,7 @@ import { openEngine } from "../../src/engine/open/open-database.ts";
 import { newStorage } from "../fixture.ts";
 
 const STORE = { path: "data", memoryBytes: 1 << 20, segmentBytes: 256 << 10 };
-/** A program that cannot raise the format, as in a cluster with a node of release 0.2.0. */
+/** A program that cannot raise the format, as on a full disk. */
 const FORMAT_24 = { furtherFormats: -1 };
 
 async function withFolder<T>(

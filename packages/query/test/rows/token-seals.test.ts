@@ -1,6 +1,6 @@
 import { FORMAT_25 } from "@kvs/codec/internal";
 import { type Environment, sleep } from "@kvs/env";
-import { type Database, protocolError } from "@kvs/protocol/internal";
+import { type Database } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
@@ -97,21 +97,22 @@ test.each(KINDS)("a token of %s works on a follower, but not in another database
   }),
 );
 
-test.each(KINDS)("tokens of %s stay plain beside an old node, and are refused later", (kind) =>
-  withStore(async (open, store) => {
-    await removeSecret(store);
-    const refusal = protocolError("CLUSTER_VERSION", "old");
-    const mixed = await open({ raiseFormat: () => Promise.reject(refusal) });
-    const plain = (await PAGES[kind](mixed.database("app"))).token;
-    expect(showsEmail(plain)).toBe(true);
-    expect((await PAGES[kind](mixed.database("app"), plain)).name).toBe("bob");
-    await mixed.close();
+test.each(KINDS)(
+  "tokens of %s are plain until an old store has a secret, and are refused later",
+  (kind) =>
+    withStore(async (open, store) => {
+      await removeSecret(store);
+      const follower = await open({ isReadOnly: true });
+      const plain = (await PAGES[kind](follower.database("app"))).token;
+      expect(showsEmail(plain)).toBe(true);
+      expect((await PAGES[kind](follower.database("app"), plain)).name).toBe("bob");
+      await store.raiseFormat(FORMAT_25);
 
-    const upgraded = (await open()).database("app");
+      const upgraded = (await open()).database("app");
 
-    expect(showsEmail((await PAGES[kind](upgraded)).token)).toBe(false);
-    await expect(PAGES[kind](upgraded, plain)).rejects.toThrow(REFUSED);
-  }),
+      expect(showsEmail((await PAGES[kind](upgraded)).token)).toBe(false);
+      await expect(PAGES[kind](upgraded, plain)).rejects.toThrow(REFUSED);
+    }),
 );
 
 test("a follower of an old store seals its tokens once the store has format 25", () =>
@@ -120,7 +121,7 @@ test("a follower of an old store seals its tokens once the store has format 25",
     await open();
     const follower = (await open({ isReadOnly: true })).database("app");
     await sleep(clock, 60_000);
-    expect(store.format).toBeLessThan(FORMAT_25);
+    expect(showsEmail((await PAGES.find(follower)).token)).toBe(true);
 
     await store.raiseFormat(FORMAT_25);
     await sleep(clock, 60_000);

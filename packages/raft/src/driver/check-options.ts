@@ -109,7 +109,6 @@ export const checkNetworkOptions: Check = optionsOf(
     ownAddress: aSynchronousFunction,
     origin: aSynchronousFunction,
     greeted: requireFunction,
-    peerConnected: requireFunction,
     isPeer: aSynchronousFunction,
     clientTls: requireObject,
     serverTls: requireObject,

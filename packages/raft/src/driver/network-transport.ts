@@ -3,8 +3,8 @@
  * say; what it hears comes over the connections that peers opened to it.
  *
  *   connection = hello frame*        hello: cluster and node id of who opened it, where it listens, the
- *                                    origin of its cluster, the node that it wants to reach, whether it joins pieces,
- *                                    and its release
+ *                                    origin of its cluster, the node that it wants to reach, its features, and its
+ *                                    release
  *
  * 1. What is heard is from the node of the hello: messages of anybody else are dropped. `isPeer` decides
  *    whether the other end of a connection is that node, in both directions, and is asked again at each ping.
@@ -19,8 +19,9 @@
  * 6. A connection that is meant for another node is refused. A node may have the address of a member that lost its
  *    disk; a peer then connects once for each of them, and each connection would replace the other for ever.
  * 7. A long message is sent in pieces, with heartbeats between them. As one frame it would delay them for longer than
- *    an election timeout, under each new leader again. Earlier programs do not join pieces, and get one frame.
+ *    an election timeout, under each new leader again.
  * 8. Entries are compressed only for a peer whose own hello has said that it restores them.
+ * 9. A hello without a release is refused. It comes from a release before 0.3.0.
  */
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import {
@@ -32,6 +33,7 @@ import {
   RELEASE,
   type ServerTls,
   type Timer,
+  describeOlderNodes,
   isKvsError,
 } from "@kvs/env/internal";
 
@@ -69,11 +71,6 @@ export interface NetworkTransportOptions {
    * another cluster, which is refused.
    */
   readonly greeted?: (cluster: number, address: string, peer: NodeId) => void;
-  /**
-   * Called when a peer's connection is accepted, before any of its messages are delivered.
-   * `release` is the peer's version of KVS, or `undefined` for 0.2.0 and earlier versions.
-   */
-  readonly peerConnected?: (peer: NodeId, release: string | undefined) => void;
   /**
    * Returns whether the other end of a connection really is `node`, judging by its certificate.
    * Default: always true.
@@ -117,7 +114,7 @@ const SILENCE_MS: number = 5 * PING_MS;
 export const HELLO_MAX_BYTES = 512;
 /** Of a name with its port. Longer ones are left out. */
 const ADDRESS_MAX_BYTES = 300;
-/** Bits in the field `features` of a hello. */
+/** Bits in the field `features` of a hello. Release 0.3.0 sends pieces only to a peer that sets the first. */
 const TAKES_PIECES = 1;
 const TAKES_COMPRESSED = 2;
 const HELLO = "KVSRAFT1";
@@ -137,6 +134,8 @@ export class NetworkTransport implements RaftTransport {
   readonly #heard: Map<NodeId, { readonly connection: Connection; lastMs: number }> = new Map();
   /** Peers that said hello before, and what they said last. */
   readonly #known = new Map<NodeId, Hello>();
+  /** The reason for each peer whose latest hello was refused by rule 9. */
+  readonly #refusals = new Map<NodeId, string>();
   #handlers: TransportHandlers | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -212,6 +211,7 @@ export class NetworkTransport implements RaftTransport {
   }
 
   problemWith(peer: NodeId): string | undefined {
+    if (this.#refusals.has(peer)) return this.#refusals.get(peer);
     const link = this.#links.get(peer);
     if (link === undefined || link.problem !== undefined) return link?.problem;
     if (this.#heard.has(peer)) return undefined;
@@ -245,11 +245,9 @@ export class NetworkTransport implements RaftTransport {
             address: ownAddress?.() ?? "",
             origin: origin?.() ?? 0,
             to: node,
-            takesPieces: true,
             takesCompressed: compression !== undefined,
             release: RELEASE,
           }),
-        takesPieces: () => this.#known.get(node)?.takesPieces === true,
         wrap: (connection, long) =>
           compression === undefined
             ? connection
@@ -298,7 +296,11 @@ export class NetworkTransport implements RaftTransport {
   /** The first frame: who is it? */
   #greet(bytes: Uint8Array, connection: Connection): NodeId | undefined {
     const hello = this.#admit(bytes);
-    if (hello === undefined || !this.#isPeer(hello.peer, connection)) {
+    if (
+      hello === undefined ||
+      !this.#isPeer(hello.peer, connection) ||
+      !this.#checkRelease(hello)
+    ) {
       this.#counts.framesRefused++;
       connection.close("discard");
       return undefined;
@@ -311,8 +313,21 @@ export class NetworkTransport implements RaftTransport {
     if (this.#known.has(peer)) this.#links.get(peer)?.renew(this.#silenceMs);
     this.#links.get(peer)?.greeted();
     this.#known.set(peer, hello);
-    this.#options.peerConnected?.(peer, hello.release === "" ? undefined : hello.release);
     return peer;
+  }
+
+  /** Applies rule 9, and returns whether the peer is accepted. It logs a refusal once, although the peer keeps connecting. */
+  #checkRelease({ peer, address, release }: Hello): boolean {
+    if (release !== "") {
+      this.#refusals.delete(peer);
+      return true;
+    }
+    if (!this.#refusals.has(peer)) {
+      const message = describeOlderNodes(address === "" ? `node ${peer}` : address);
+      this.#refusals.set(peer, message);
+      this.#environment.trace.event("error", "raft", message, { peer });
+    }
+    return false;
   }
 
   /** What a node of this cluster says in its first frame; `undefined` if it is of another one, or by rule 6. */
@@ -399,20 +414,18 @@ export class NetworkTransport implements RaftTransport {
 interface Hello {
   readonly cluster: number;
   readonly peer: NodeId;
-  /** "" from earlier programs, which ignore one. */
+  /** "" if the sender does not know its address. */
   readonly address: string;
-  /** 0 from earlier programs, which ignore one. */
+  /** 0 if the sender does not know its origin. */
   readonly origin: number;
-  /** 0 from earlier programs, which ignore one. */
   readonly to: NodeId;
-  readonly takesPieces: boolean;
   readonly takesCompressed: boolean;
-  /** "" from 0.2.0 and earlier releases, which ignore one. */
+  /** "" from releases before 0.3.0, whose hellos may end after any field from `peer` on. */
   readonly release: string;
 }
 
 function encodeHello(hello: Hello): Uint8Array {
-  const { cluster, peer, address, origin, to, takesPieces, takesCompressed, release } = hello;
+  const { cluster, peer, address, origin, to, takesCompressed, release } = hello;
   const writer = new ByteWriter({ initialBytes: HELLO_MAX_BYTES });
   writer.string(HELLO);
   writer.varint(cluster);
@@ -423,7 +436,7 @@ function encodeHello(hello: Hello): Uint8Array {
   if (isShort) writer.bytes(text);
   writer.varint(origin);
   writer.varint(to);
-  writer.varint((takesPieces ? TAKES_PIECES : 0) | (takesCompressed ? TAKES_COMPRESSED : 0));
+  writer.varint(TAKES_PIECES | (takesCompressed ? TAKES_COMPRESSED : 0));
   writer.varBytes(encodeUtf8(release));
   return writer.toBytes();
 }
@@ -444,10 +457,9 @@ function decodeHello(bytes: Uint8Array): Hello | undefined {
     const origin = reader.remaining === 0 ? 0 : reader.varint();
     const to = reader.remaining === 0 ? 0 : reader.varint();
     const flags = reader.remaining === 0 ? 0 : reader.varint();
-    const takesPieces = (flags & TAKES_PIECES) !== 0;
     const takesCompressed = (flags & TAKES_COMPRESSED) !== 0;
     const release = reader.remaining === 0 ? "" : decodeUtf8(reader.varBytes());
-    const hello = { cluster, peer, address, origin, to, takesPieces, takesCompressed, release };
+    const hello = { cluster, peer, address, origin, to, takesCompressed, release };
     return isId(peer) ? hello : undefined;
   } catch (error) {
     if (!isKvsError(error)) throw error;

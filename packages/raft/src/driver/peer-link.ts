@@ -43,8 +43,6 @@ interface LinkOptions {
   readonly connectTimeoutMs: () => number;
   /** Whether the other end of a connection is the peer. */
   readonly isPeer: (connection: Connection) => boolean;
-  /** Whether the peer has said that it joins pieces. */
-  readonly takesPieces: () => boolean;
   /** What stands in for a new connection. `long` gives the message that is being sent in pieces. */
   readonly wrap: (connection: Connection, long: () => Message | undefined) => Connection;
   /** A connection that was open is not any more. */
@@ -161,9 +159,7 @@ export class PeerLink extends ManyFields {
       const message = this.#queue[count++]!;
       const length = encodedBytesMax(message);
       bytes += length;
-      if (length > LONG_MESSAGE_BYTES && this.#options.takesPieces()) {
-        this.#long = { message, pieces: encodePieces(message) };
-      }
+      if (length > LONG_MESSAGE_BYTES) this.#long = { message, pieces: encodePieces(message) };
       // A frame is delivered only when it is whole. On a slow link, one with many chunks would
       // leave the peer without a message for longer than its election timeout.
       if (message.type === "snapshot-request") break;

@@ -39,9 +39,8 @@ export async function waitForFounders(
     throwIfCanceled(signal);
     if (answer.type === "refused" && node.core.term === 0) throw answer.error;
     if (answer.type !== "accepted") return;
-    // Release 0.2.0 accepts without a result.
-    const { result = { cluster, isNew: true } } = answer;
-    if (result.cluster === cluster && result.isNew === true) unconfirmed.delete(address);
+    const { result } = answer;
+    if (result?.cluster === cluster && result.isNew === true) unconfirmed.delete(address);
   };
   while (node.core.term === 0) {
     await Promise.all([...unconfirmed].map(ask));

@@ -5,8 +5,7 @@
  *   notes = count (index kind count number*)*        all varints; absent if there is no note
  *
  * The notes follow the value that they describe. `index` numbers the objects in the order in which
- * they begin. The value is complete without its notes, so a node of release 0.2.0, which stops
- * reading at the value's end, can share a group with this one.
+ * they begin. The value is complete without its notes.
  */
 import { type ByteReader, type ByteWriter } from "@kvs/codec";
 import { KvsError, isBytes } from "@kvs/env/internal";

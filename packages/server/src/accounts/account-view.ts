@@ -40,8 +40,6 @@ export interface AccountView {
 export interface Accounts extends AccountView {
   /** Grows with every change. */
   readonly revision: number;
-  /** The data format of this node. It exceeds the baseline only once every member knows that format. */
-  readonly enabledFormat: number;
   /** The fraction of the users whose salts are short: see salt-lengths.ts. */
   readonly shortSaltShare: number;
   /** Whether this node leads, so that no other has newer accounts. */

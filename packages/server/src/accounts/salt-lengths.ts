@@ -1,22 +1,17 @@
 /**
  * Accounts from release 0.2.0 keep their short salts until they get a new password, so a cluster can
  * have salts of two lengths. Anybody can ask for the salt of any name, and its length must not
- * reveal whether the account exists.
- *
- * 1. Unknown names get a short salt as often as real accounts have one.
- * 2. A node of 0.2.0 gives every unknown name a short salt. While such a node may run, a cluster
- *    whose salts are all short accepts no long one, and all nodes give a name the same salt.
+ * reveal whether the account exists. So unknown names get a short salt as often as real accounts
+ * have one.
  */
-import { FORMAT_25, encodeUtf8 } from "@kvs/codec/internal";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { type Hashes } from "@kvs/env";
 import {
   SCRAM_ITERATIONS,
   SCRAM_SALT_BYTES,
   SCRAM_SHORT_SALT_BYTES,
   type ScramVerifier,
-  protocolError,
 } from "@kvs/protocol/internal";
-import type { Accounts } from "./account-view.ts";
 
 /** Counts the salts of the accounts by their length. */
 export class SaltLengths {
@@ -37,7 +32,7 @@ export class SaltLengths {
 }
 
 /**
- * The salt of an unknown user, by rule 1. The two salts of a name are unrelated, so a change of
+ * The salt of an unknown user. The two salts of a name are unrelated, so a change of
  * length looks like a new password.
  */
 export function decoySalt(
@@ -53,19 +48,4 @@ export function decoySalt(
   return draw < shortShare
     ? short.subarray(0, SCRAM_SHORT_SALT_BYTES)
     : long.subarray(0, SCRAM_SALT_BYTES);
-}
-
-/**
- * Enforces rule 2.
- *
- * @throws {KvsError} `BAD_OPTION`, as release 0.2.0 does. The client then sends a short salt.
- */
-export function checkSaltLength(
-  { enabledFormat, shortSaltShare }: Pick<Accounts, "enabledFormat" | "shortSaltShare">,
-  verifier: ScramVerifier | undefined,
-): void {
-  if (enabledFormat >= FORMAT_25 || shortSaltShare < 1) return;
-  if (verifier?.salt.length !== SCRAM_SALT_BYTES) return;
-  const message = `"salt" must have ${SCRAM_SHORT_SALT_BYTES} bytes until every node has been upgraded`;
-  throw protocolError("BAD_OPTION", message, { details: { option: "salt" } });
 }

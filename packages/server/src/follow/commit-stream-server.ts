@@ -17,7 +17,6 @@
  * 3. A stream reads only commits that are applied. No write waits for it.
  * 4. A withdrawn node serves no stream and no copy.
  */
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   CancelSource,
@@ -125,7 +124,8 @@ export class CommitStreamServer {
 
   async head(request: RequestOf<"followHead">, principal?: Principal): Promise<Uint8Array> {
     this.#admit(request, principal);
-    this.#origin.state.readers.note(request.newestFormat ?? BASELINE_FORMAT);
+    // A reader that names no format is older than the baseline, and stops by itself.
+    if (request.newestFormat !== undefined) this.#origin.state.readers.note(request.newestFormat);
     await this.#origin.prepare();
     if (request.isConfirmed) await this.#origin.confirm(request.isWatched);
     return encodeHead(this.#head("head"));

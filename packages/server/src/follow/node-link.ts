@@ -28,6 +28,7 @@ import {
   type Welcome,
   helloDocument,
   readError,
+  checkServerRelease,
   readWelcome,
 } from "@kvs/protocol/internal";
 
@@ -71,6 +72,7 @@ export class NodeLink {
   /** The round trip of the first HELLO. */
   roundTripMs = 0;
   readonly #environment: Environment;
+  readonly #address: string;
   readonly #connection: CompressedConnection;
   readonly #pending = new Map<number, Pending>();
   readonly #frame = new FrameWriter();
@@ -87,8 +89,9 @@ export class NodeLink {
   #timer: Timer;
   #failure: KvsError | undefined;
 
-  private constructor(environment: Environment, connection: Connection) {
+  private constructor(environment: Environment, address: string, connection: Connection) {
     this.#environment = environment;
+    this.#address = address;
     const failed = (error: KvsError): void => this.close(error);
     this.#connection = new CompressedConnection(environment, connection, {
       rangesOf: () => [],
@@ -109,14 +112,14 @@ export class NodeLink {
   ): Promise<NodeLink> {
     const url = `${tls === undefined ? "ws" : "wss"}://${address}${WIRE_PATH}`;
     const options = { timeoutMs: CONNECT_MS, ...(tls && { tls }) };
-    return new NodeLink(environment, await environment.network.connect(url, options));
+    return new NodeLink(environment, address, await environment.network.connect(url, options));
   }
 
   get isOpen(): boolean {
     return this.#failure === undefined;
   }
 
-  /** Sends one HELLO of a login. @throws {KvsError} what the server refuses it with. */
+  /** Sends one HELLO of a login. @throws {KvsError} what the server refuses it with; as `checkServerRelease`. */
   async hello(client: string, credentials: Credentials | undefined): Promise<Welcome> {
     const { clock } = this.#environment;
     const hello = {
@@ -138,6 +141,7 @@ export class NodeLink {
       },
     });
     this.roundTripMs ||= clock.monotonicMs() - beganMs;
+    if (welcome.challenge === undefined) checkServerRelease(welcome, this.#address);
     this.#isGreeted = welcome.challenge === undefined;
     return welcome;
   }

@@ -2,17 +2,12 @@
  * Keeps a proxy from exposing what only its network was meant to reach. The proxy need not be listed as trusted.
  *
  * 1. If a login is required, a request for the routes between nodes needs a node's certificate or a direct connection.
- * 2. Nodes of release 0.2.0 do not mark their connections as direct. The mark is therefore required only from format 25 on.
- *    Before that, only the headers that proxies add give a proxy away.
- * 3. A server that requires no login merely because it listens on loopback does not serve the clients of a proxy.
+ * 2. A server that requires no login merely because it listens on loopback does not serve the clients of a proxy.
  *
  * A proxy that copies bytes unchanged looks like a direct connection. Only TLS protects against it.
  */
-import { FORMAT_25 } from "@kvs/codec/internal";
 import { type Arrival, type Trace } from "@kvs/env";
-import { type Accounts } from "../accounts/account-view.ts";
 import { hasDirectOption, hasProxyHeader } from "../base/proxy-headers.ts";
-import { type KnownCluster, nodesWithData } from "../calls/admit.ts";
 import { FORWARDED_HEADER } from "../calls/node-calls.ts";
 import { type Logins } from "../login/logins.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
@@ -28,8 +23,6 @@ const NODE_NEEDS_DIRECT =
 export interface ProxyGuardDependencies {
   readonly trace: Trace;
   readonly logins: Pick<Logins, "isNeeded">;
-  readonly accounts: Pick<Accounts, "enabledFormat"> | undefined;
-  readonly cluster: KnownCluster;
   /** Whether a setting explicitly admits clients without a login. */
   readonly isOpenBySetting: boolean;
 }
@@ -43,33 +36,23 @@ export class ProxyGuard {
     this.#deps = deps;
   }
 
-  /** Rules 1 and 2. */
+  /** Rule 1. */
   admitsNode(
     headers: Headers,
     { identity, remote }: Pick<Arrival, "identity" | "remote">,
   ): boolean {
     if (!this.#deps.logins.isNeeded || nodeNameOf(identity) !== undefined) return true;
-    if (!hasProxyHeader(headers) && (hasDirectOption(headers) || this.#mayHaveOldNodes))
-      return true;
+    if (!hasProxyHeader(headers) && hasDirectOption(headers)) return true;
     return this.#refuse(NODE_NEEDS_DIRECT, remote.host);
   }
 
-  /** Rule 3. */
+  /** Rule 2. */
   admitsClient(headers: Headers, { remote }: Pick<Arrival, "remote">): boolean {
     const { logins, isOpenBySetting } = this.#deps;
     if (isOpenBySetting || logins.isNeeded || !hasProxyHeader(headers)) return true;
-    return this.#isForwardedByNode(headers) || this.#refuse(PROXY_NEEDS_LOGIN, remote.host);
-  }
-
-  /** A node that forwards a request names its client in `X-Forwarded-For`, as a proxy does. */
-  #isForwardedByNode(headers: Headers): boolean {
-    if (!headers.has(FORWARDED_HEADER)) return false;
-    if (hasDirectOption(headers)) return true;
-    return this.#mayHaveOldNodes && nodesWithData(this.#deps.cluster.status()).length > 1;
-  }
-
-  get #mayHaveOldNodes(): boolean {
-    return (this.#deps.accounts?.enabledFormat ?? 0) < FORMAT_25;
+    // A node that forwards a request names its client in `X-Forwarded-For`, as a proxy does.
+    if (headers.has(FORWARDED_HEADER) && hasDirectOption(headers)) return true;
+    return this.#refuse(PROXY_NEEDS_LOGIN, remote.host);
   }
 
   #refuse(message: string, address: string): false {

@@ -48,7 +48,6 @@ import { type MembershipSettings } from "../replication/membership/membership-se
 import { NodeCompactor } from "../replication/node-compactor.ts";
 import { NodeFile, type NodeIdentity } from "../replication/membership/node-file.ts";
 import { refuseOlderMembers } from "../replication/membership/older-releases.ts";
-import { PeerReleaseCheck } from "../replication/membership/peer-release-check.ts";
 import { ReplicaAccess } from "../replication/replica-access.ts";
 import { ReplicaState } from "../replication/replica-state.ts";
 import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";
@@ -326,20 +325,18 @@ function makeTransport(
   { timing }: ReplicatedNodeOptions,
 ): { readonly transport: NetworkTransport; readonly gate: PeerGate } {
   const { self, clusterId: cluster } = roster;
-  const transport: NetworkTransport = new NetworkTransport(environment, {
+  const transport = new NetworkTransport(environment, {
     self,
     cluster,
     addressOf: (id) => roster.peerUrl(id),
     ownAddress: () => roster.node(self)?.address,
     origin: () => originOf(file.founders),
     greeted,
-    peerConnected: (id, release) => checked.peerConnected(id, release),
     compression,
     ...transportOptionsAt(roster.location, timing),
     ...(tls && { isPeer: (id, connection) => tls.isMember(connection, roster.peer(id)?.name) }),
   });
-  const checked = new PeerReleaseCheck(environment, transport, roster);
-  return { transport, gate: new PeerGate(checked, !file.isFounding) };
+  return { transport, gate: new PeerGate(transport, !file.isFounding) };
 }
 
 function compressionOf(

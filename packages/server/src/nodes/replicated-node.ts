@@ -282,6 +282,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       ...roster.status(node),
       ...this.#replicas.status(),
       release: RELEASE,
+      dataFormat: this.store.format,
       timing: this.#deps.monitor.timing,
       ...(record !== undefined && { founding: record }),
       ...(survival !== undefined && { survival }),

@@ -69,11 +69,6 @@ export class FormatGate {
     this.#reportFormats();
   }
 
-  /** The newest format that this node has seen enabled. A new leader learns it in `advance`. */
-  get enabled(): number {
-    return this.#enabled;
-  }
-
   /**
    * Turns a format on permanently, for all members; returns at once if it is on. Call it on the leader.
    *

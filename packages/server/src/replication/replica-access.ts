@@ -76,13 +76,8 @@ export interface ReplicaAccessDependencies {
 export class ReplicaAccess implements LocalReplica, Replica {
   readonly leadership: Leadership;
   readonly condition: StoreCondition;
-  /**
-   * As `FormatGate.raise`. `openMembers` sets it before any client connects. A single server's engine starts even
-   * earlier, and its background tasks retry after this refusal.
-   */
+  /** As `FormatGate.raise`. `openMembers` sets it before any client connects. */
   raiseFormat: (format: number) => Promise<void> = () => Promise.reject(notLeader(undefined));
-  /** As `EngineDependencies.enabledFormat`. It is set along with `raiseFormat`. */
-  enabledFormat: () => number = () => 0;
   readonly #deps: ReplicaAccessDependencies;
   readonly #pacer: ReadIndexPacer;
   readonly #gets: GetRounds;
@@ -117,8 +112,6 @@ export class ReplicaAccess implements LocalReplica, Replica {
         await timelines.recordFork();
         return {
           ...(await partsOf(deps)),
-          raiseFormat: (format) => this.raiseFormat(format),
-          enabledFormat: () => this.enabledFormat(),
           unloggedDatabase: CLUSTER_DATABASE,
           timeline: timelines.forEngine(() => this.leadership.engine),
           acrossPeers: deps.acrossPeers,

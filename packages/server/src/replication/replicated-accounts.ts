@@ -1,4 +1,3 @@
-import { FIRST_FORMAT } from "@kvs/codec/internal";
 import { type Environment, Mutex, TurnBudget } from "@kvs/env";
 import {
   type AccountChange,
@@ -19,7 +18,6 @@ import { AccountRows } from "../accounts/account-rows.ts";
 import { type Accounts, type KeyAccount, type UserAccount } from "../accounts/account-view.ts";
 import { evaluateChange } from "../accounts/evaluate-change.ts";
 import { grantsOf } from "../accounts/rights.ts";
-import { checkSaltLength } from "../accounts/salt-lengths.ts";
 import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { ClusterRows } from "./cluster-rows.ts";
 import { CLUSTER_DATABASE, listsMember } from "./membership/membership-store.ts";
@@ -55,7 +53,6 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   #rows = new AccountRows();
   #follower = new KeyFollower(CLUSTER_DATABASE);
   #replica: Replica | undefined;
-  #store: Store | undefined;
   #isComplete: boolean | undefined;
   /**
    * The request to the leader that is in flight, and the next one, which serves callers that arrived after the first
@@ -104,10 +101,6 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
 
   get usage(): Accounts["usage"] {
     return this.#rows.usage;
-  }
-
-  get enabledFormat(): number {
-    return this.#store?.format ?? FIRST_FORMAT;
   }
 
   get shortSaltShare(): number {
@@ -181,7 +174,6 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     // it as a member, which also holds if it restarts during the replay.
     this.#isComplete ??= isInvited ? isListed : store.publishedTs > 0;
     return () => {
-      this.#store = store;
       this.#rows = rows;
       this.#follower = follower;
       this.clusterRows.replace(others);
@@ -207,7 +199,6 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     const replica = this.#replica!;
     const evaluate = (): ReturnType<typeof evaluateChange> => {
       allow?.();
-      checkSaltLength(this, change.verifier);
       return evaluateChange(this.#environment, this.#rows, change);
     };
     const write = async (): Promise<unknown> => {

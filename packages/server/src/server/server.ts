@@ -190,7 +190,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     const [{ tls }, { registry }] = [options, this.#metrics];
     this.#tlsListener = tls && new TlsListener({ environment, tls, registry, audit });
     this.#gate = this.#makeGate(options);
-    this.#proxyGuard = this.#makeProxyGuard(options, accounts);
+    this.#proxyGuard = this.#makeProxyGuard(options);
     const shared = this.#sharedWithGateways(options, accounts);
     this.#gateways = new Gateways(shared);
     this.#makeHttpApi = this.#httpApiMaker(shared, options);
@@ -380,12 +380,10 @@ export class Server extends ManyFields implements AsyncDisposable {
     });
   }
 
-  #makeProxyGuard({ insecure }: ServerOptions, accounts: Accounts | undefined): ProxyGuard {
+  #makeProxyGuard({ insecure }: ServerOptions): ProxyGuard {
     return new ProxyGuard({
       trace: this.#environment.trace,
       logins: this.#logins,
-      accounts,
-      cluster: this.#role,
       isOpenBySetting: insecure === true || this.#settings.login.mode === "optional",
     });
   }

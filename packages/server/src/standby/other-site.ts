@@ -15,10 +15,7 @@ import { type CommitSource } from "../follow/commit-source.ts";
 import { supersedes } from "../timelines/history.ts";
 import { refused } from "./promotion.ts";
 
-/**
- * The timeout of requests that change the other site. A site of release 0.2.0 may raise its data format for a fence, and a
- * cancellation runs ballots.
- */
+/** The timeout of requests that change the other site. It is long, because a cancellation runs ballots. */
 const CHANGE_MS = 30_000;
 
 /** What `--standby-of` names: the nodes of a cluster, or a backup target. */

@@ -63,7 +63,7 @@ const PARCEL = z.object({
   keys: z.array(KEY),
   /** The definitions of the roles that those hold. */
   roles: z.array(z.object({ name: z.string(), grants: GRANTS })),
-  /** Once the tenant has left: an upper bound of its documents' versions. Release 0.2.0 neither sends nor reads it. */
+  /** Once the tenant has left: an upper bound of its documents' versions. */
   highestVersion: z.optional(z.int()),
 });
 

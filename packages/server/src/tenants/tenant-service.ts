@@ -38,7 +38,6 @@ import {
 } from "@kvs/protocol/internal";
 import { type Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
-import { checkSaltLength } from "../accounts/salt-lengths.ts";
 import { type TenantRecord, byteHoursAt, stateOf } from "../accounts/tenant-rows.ts";
 import { type Caller } from "../base/guard.ts";
 import { type Service } from "../base/service.ts";
@@ -223,7 +222,6 @@ export class TenantService implements Service {
 
   async #evaluate(change: TenantChange): Promise<ReturnType<typeof evaluateDrop>> {
     const [{ action, name }, accounts] = [change, this.#accounts];
-    checkSaltLength(accounts, change.verifier);
     if (action === "drop") return evaluateDrop(accounts, name);
     if (action === "change") return evaluateUpdate(this.#environment, accounts, change);
     return evaluateCreate(this.#environment, accounts, change, await this.#prepare(name, true));

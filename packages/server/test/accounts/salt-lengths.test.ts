@@ -1,10 +1,10 @@
-import { BASELINE_FORMAT, FORMAT_25, encodeUtf8 } from "@kvs/codec/internal";
+import { encodeUtf8 } from "@kvs/codec/internal";
 import { hashesOf } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
 import { SCRAM_ITERATIONS, type ScramVerifier } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
 import { AccountRows, accountKey } from "../../src/accounts/account-rows.ts";
-import { checkSaltLength, decoySalt } from "../../src/accounts/salt-lengths.ts";
+import { decoySalt } from "../../src/accounts/salt-lengths.ts";
 
 const hashes = hashesOf(createNodeEnvironment());
 const KEY = new Uint8Array(32);
@@ -44,14 +44,4 @@ test("a short decoy salt is that of release 0.2.0, and the long one does not beg
 
   expect(decoySalt(hashes, KEY, "nobody", 1)).toEqual(released);
   expect(decoySalt(hashes, KEY, "nobody", 0).subarray(0, 16)).not.toEqual(released);
-});
-
-test("a long salt is refused only while an upgrade from 0.2.0 is unfinished", () => {
-  const check = (enabledFormat: number, shortSaltShare: number, saltBytes: number) => () =>
-    checkSaltLength({ enabledFormat, shortSaltShare }, verifierOf(saltBytes));
-
-  expect(check(BASELINE_FORMAT, 1, 28)).toThrow("until every node has been upgraded");
-  expect(check(BASELINE_FORMAT, 1, 16)).not.toThrow();
-  expect(check(BASELINE_FORMAT, 0, 28)).not.toThrow();
-  expect(check(FORMAT_25, 1, 28)).not.toThrow();
 });

@@ -1,4 +1,4 @@
-import { FORMAT_25, newestFormat } from "@kvs/codec/internal";
+import { newestFormat } from "@kvs/codec/internal";
 import { KvsError, noTestHooks } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict, type SimHost } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
@@ -35,22 +35,22 @@ test("a format stays off while a member does not know it, and the error names th
 });
 
 test("a follower that cannot raise its format still learns of new members, and raises it later", async () => {
-  const older = previousRelease("n3");
-  await withNodes({ spares: ["n4"], older }, async (world) => {
+  const newer = new Set(["n1", "n2", "n4"]);
+  await withNodes({ spares: ["n4"], newer }, async (world) => {
     await world.sleep(2000);
     const leader = await world.leader();
     const follower = leader === "n1" ? "n2" : "n1";
     const full = new KvsError("DISK_FULL", "the disk is full", { outcome: "none" });
     const raising = vi.spyOn(world.node(follower).store, "raiseFormat").mockRejectedValue(full);
-    await upgrade(world, older, "n3");
+    await upgrade(world, newer, "n3");
     await world.until(() => raising.mock.calls.length > 1);
 
     await join(world, "n4");
     await world.until(() => roleOf(world, follower, "n4") !== undefined);
 
-    expect(loggedFormat(world, follower)).toBe(24);
+    expect(loggedFormat(world, follower)).toBe(25);
     raising.mockRestore();
-    await world.until(() => loggedFormat(world, follower) === 25);
+    await world.until(() => loggedFormat(world, follower) === FORMAT);
   });
 });
 
@@ -120,46 +120,46 @@ test("who joins later must know the format, a witness too", async () => {
 });
 
 test("a new cluster takes the newest format by itself, and then needs only a majority for it", async () => {
-  await withNodes({}, async (world) => {
+  await withNodes({ newer: new Set(NAMES) }, async (world) => {
     const first = await world.leader();
-    await world.until(() => NAMES.every((name) => loggedFormat(world, name) === 25));
+    await world.until(() => NAMES.every((name) => loggedFormat(world, name) === FORMAT));
 
     world.kill(first);
 
-    await world.node(await world.leader(first)).raiseFormat(FORMAT_25);
+    await world.node(await world.leader(first)).raiseFormat(FORMAT);
   });
 });
 
-test("a cluster stays on the baseline until its last member is upgraded, and then takes format 25", async () => {
-  const older = previousRelease(...NAMES);
-  await withNodes({ older }, async (world) => {
+test("a cluster stays on the baseline until its last member is upgraded, and then takes the new format", async () => {
+  const newer = new Set<string>();
+  await withNodes({ newer }, async (world) => {
     for (const name of NAMES) {
       await world.sleep(5000);
-      expect(formatsOf(world)).toEqual([24, 24, 24]);
-      expect(loggedFormat(world, name)).toBe(24);
-      await upgrade(world, older, name);
+      expect(formatsOf(world)).toEqual([25, 25, 25]);
+      expect(loggedFormat(world, name)).toBe(25);
+      await upgrade(world, newer, name);
     }
 
-    await world.until(() => NAMES.every((name) => loggedFormat(world, name) === 25));
+    await world.until(() => NAMES.every((name) => loggedFormat(world, name) === FORMAT));
 
-    expect(NAMES.map((name) => world.node(name).store.format)).toEqual([25, 25, 25]);
+    expect(NAMES.map((name) => world.node(name).store.format)).toEqual(RAISED);
   });
 });
 
-test("a member that is down holds format 25 back, because it may return with the previous release", async () => {
-  const older = previousRelease("n3");
-  await withNodes({ older }, async (world) => {
+test("a member that is down holds the new format back, because it may return with the previous release", async () => {
+  const newer = new Set(["n1", "n2"]);
+  await withNodes({ newer }, async (world) => {
     await world.sleep(2000);
     const down = (await world.leader()) === "n1" ? "n2" : "n1";
     world.kill(down);
-    await upgrade(world, older, "n3");
+    await upgrade(world, newer, "n3");
     await world.sleep(30_000);
 
-    older.set(down, 1);
+    newer.delete(down);
     await world.restart(down);
     await world.sleep(5000);
 
-    expect(formatsOf(world)).toEqual([24, 24, 24]);
+    expect(formatsOf(world)).toEqual([25, 25, 25]);
   });
 });
 
@@ -174,7 +174,7 @@ test("members that are upgraded together from format 1 have the baseline at once
     older.clear();
 
     await world.restart("n1");
-    expect(world.node("n1").store.format).toBe(24);
+    expect(world.node("n1").store.format).toBe(25);
     await Promise.all([world.restart("n2"), world.restart("n3")]);
     await world.sleep(5000);
     const database = await world.app(await world.leader());
@@ -216,31 +216,39 @@ test("a follower whose full disk keeps it in format 1 takes no entries until it 
   });
 });
 
-test("a single server has format 25 from its start, and refuses a node of the previous release", async () => {
-  await withNodes(
-    { names: ["n1"], spares: ["n2"], older: previousRelease("n2") },
-    async (world) => {
-      await world.leader();
-      expect(world.node("n1").store.format).toBe(25);
+test("a single server has the newest format from its start, and refuses a node of the previous release", async () => {
+  await withNodes({ names: ["n1"], spares: ["n2"], newer: new Set(["n1"]) }, async (world) => {
+    await world.leader();
+    expect(world.node("n1").store.format).toBe(FORMAT);
 
-      await expect(join(world, "n2")).rejects.toThrow(/CLUSTER_VERSION.*n2 .* too old.*upgrade it/);
-    },
-  );
+    await expect(join(world, "n2")).rejects.toThrow(/CLUSTER_VERSION.*n2 .* too old.*upgrade it/);
+  });
+});
+
+test("a node refuses to join a cluster that is still below the baseline", async () => {
+  const older = new Map([["n1", 1]]);
+  await withNodes({ names: ["n1"], spares: ["n2"], older }, async (world) => {
+    await world.leader();
+
+    await expect(join(world, "n2")).rejects.toThrow(
+      /CLUSTER_VERSION: the cluster must have data format 25 .* but has format 24/,
+    );
+  });
 });
 
 test("the automatic raise waits for a backup that is running on the leader", async () => {
-  const older = previousRelease("n3");
-  await withNodes({ older }, async (world) => {
+  const newer = new Set(["n1", "n2"]);
+  await withNodes({ newer }, async (world) => {
     if ((await world.leader()) === "n3") await world.node("n3").transferLeadership("n1");
     const { store } = world.node(await world.leader("n3"));
     const copy = store.hotCopy()[Symbol.asyncIterator]();
     await copy.next();
 
-    await upgrade(world, older, "n3");
+    await upgrade(world, newer, "n3");
     await world.sleep(5000);
     while ((await copy.next()).done !== true);
 
-    await world.until(() => store.format === 25);
+    await world.until(() => store.format === FORMAT);
   });
 });
 
@@ -265,17 +273,8 @@ test("requests that wait for a silent member fail together, and work once it is 
   });
 });
 
-/** Hosts whose program knows only the formats up to 24. */
-function previousRelease(...hosts: readonly string[]): Map<string, number> {
-  return new Map(hosts.map((host) => [host, 1]));
-}
-
-async function upgrade(
-  world: ClusterWorld,
-  older: Map<string, number>,
-  name: string,
-): Promise<void> {
-  older.delete(name);
+async function upgrade(world: ClusterWorld, newer: Set<string>, name: string): Promise<void> {
+  newer.add(name);
   world.kill(name);
   await world.restart(name);
 }

@@ -116,7 +116,7 @@ test.each(["closed", "killed"] as const)(
       };
       await withServer(storage, { onCall }, async (node, { clock }) => {
         await expectValues(node);
-        expect(node.store.format).toBeGreaterThanOrEqual(24);
+        expect(node.store.format).toBe(25);
         await (await node.open("app")).kv.delete("a");
         isFull = false;
         await sleep(clock, 2000);

@@ -1,7 +1,11 @@
 /** Upgrades of a primary and its standby, node by node. */
+import { BASELINE_FORMAT, newestFormat } from "@kvs/codec/internal";
+import { noTestHooks } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { type Sites, withSites } from "../standby/sites-world.ts";
 
+/** A format that only tests know. */
+const FORMAT = newestFormat(noTestHooks) + 1;
 /** Longer than a standby node and its source remember their readers, one after the other. */
 const SETTLED_MS = 25_000;
 
@@ -14,35 +18,35 @@ test.each([
     ["a1", "a2", "a3", "b3", "b2", "b1"],
   ],
   ["a single server first", 1, ["a1", "b1", "b2", "b3"]],
-])("format 25 waits for the last node of both sites: %s", async (_, a, order) => {
-  const older = new Set(order);
-  await withSites({ a, b: 3, older }, async (sites) => {
+])("a new format waits for the last node of both sites: %s", async (_, a, order) => {
+  const newer = new Set<string>();
+  await withSites({ a, b: 3, newer }, async (sites) => {
     for (const host of order) {
       await writeAndSettle(sites);
-      expect(formatsOf(sites, order)).toEqual(order.map(() => 24));
+      expect(formatsOf(sites, order)).toEqual(order.map(() => BASELINE_FORMAT));
       await sites.stop(host);
-      older.delete(host);
+      newer.add(host);
       await sites.restart(host);
     }
 
-    await sites.until(() => formatsOf(sites, order).every((format) => format === 25));
+    await sites.until(() => formatsOf(sites, order).every((format) => format === FORMAT));
     await sites.expectPrimary("a", "b");
   });
 });
 
-test("a standby that is down does not hold format 25 back, and asks for its upgrade when it returns", async () => {
-  const older = new Set(["a1", "b1"]);
-  await withSites({ a: 1, b: 1, older }, async (sites) => {
+test("a standby that is down does not hold a new format back, and asks for its upgrade when it returns", async () => {
+  const newer = new Set<string>();
+  await withSites({ a: 1, b: 1, newer }, async (sites) => {
     await sites.stop("b1");
     await sites.stop("a1");
-    older.delete("a1");
+    newer.add("a1");
     await sites.restart("a1");
     await sites.sleep(SETTLED_MS);
 
     await sites.restart("b1");
 
     await sites.until(() => sites.status("b1")?.state === "outdated");
-    expect(sites.status("b1")!.cause).toMatch(/format 25.*upgrade this node/);
+    expect(sites.status("b1")!.cause).toMatch(new RegExp(`format ${FORMAT}.*upgrade this node`));
   });
 });
 

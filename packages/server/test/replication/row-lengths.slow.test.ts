@@ -7,7 +7,6 @@ import { type Store } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { withBackups } from "../backup/backup-world.ts";
 import { withSites } from "../standby/sites-world.ts";
-import { withNodes } from "./cluster-world.ts";
 
 const NAMES = ["n1", "n2", "n3"];
 const MARK = "a line of an order, in an array";
@@ -31,53 +30,6 @@ async function expectOrders(database: Database, count: number): Promise<void> {
     Array.from({ length: count }, (_, n) => orderOf(n)),
   );
 }
-
-test("a mixed cluster stores no lengths, an upgraded one does, and so does a new leader while a member is down", async () => {
-  const older = new Map([["n3", 1]]);
-  await withNodes({ older }, async (world) => {
-    await world.sleep(3000);
-    if ((await world.leader()) === "n3") await world.node("n3").transferLeadership("n1");
-    const mixed = (await world.app(await world.leader("n3"))).collection("orders");
-    await mixed.insertMany([orderOf(0), { ...orderOf(1), n: 0 }, orderOf(2)]);
-    await mixed.updateOne({ _id: orderOf(1)._id }, { $inc: { n: 1 } });
-    await mixed.update(orderOf(2)._id, orderOf(2));
-    await world.sleep(100);
-    expect(await formsIn(world.node("n3").store)).toEqual([0, 0, 0]);
-
-    older.clear();
-    world.kill("n3");
-    await world.restart("n3");
-    await world.sleep(15_000);
-    const first = await world.leader();
-    await (await world.app(first)).collection("orders").insert(orderOf(3));
-    world.crash(first);
-    const second = await world.leader(first);
-    await world.sleep(3000);
-    await (await world.app(second)).collection("orders").insert(orderOf(4));
-    await world.restart(first);
-    await world.sleep(3000);
-
-    for (const name of NAMES) {
-      await expectOrders(await world.app(name), 5);
-      expect(await formsIn(world.node(name).store)).toEqual([0, 0, 0, WITH_LENGTHS, WITH_LENGTHS]);
-    }
-  });
-});
-
-test("no lengths are stored while the leader has raised its format and a follower has not", async () => {
-  const older = new Map([["n3", 1]]);
-  await withNodes({ older }, async (world) => {
-    await world.sleep(3000);
-    if ((await world.leader()) === "n3") await world.node("n3").transferLeadership("n1");
-    const leader = await world.leader("n3");
-    const { store } = world.node(leader);
-    await store.raiseFormat(25);
-
-    await (await world.app(leader)).collection("orders").insert(orderOf(0));
-
-    expect(await formsIn(store)).toEqual([0]);
-  });
-});
 
 test("rows with lengths are read from a snapshot and from a restored backup", async () => {
   const objects = new Map<string, Uint8Array>();

@@ -40,8 +40,8 @@ export interface SitesOptions {
   /** Whether there are accounts, and whether nodes have certificates. Default: neither. */
   readonly hasAccounts?: boolean;
   readonly hasTls?: boolean;
-  /** Hosts whose program knows only the data formats of the previous release; as of their next start. */
-  readonly older?: ReadonlySet<string>;
+  /** Hosts whose program knows a data format that the others do not; as of their next start. */
+  readonly newer?: ReadonlySet<string>;
   readonly backup?: (host: string, environment: Environment) => ReplicatedNodeOptions["backup"];
 }
 
@@ -332,7 +332,7 @@ export class Sites {
   }
 
   async #main(host: string, world: Environment): Promise<void> {
-    const environment = programOf(world, this.#options.older?.has(host) === true ? -1 : 0);
+    const environment = programOf(world, this.#options.newer?.has(host) === true ? 1 : 0);
     const [own, other] = host.startsWith("a") ? ["a", "b"] : ["b", "a"];
     const nodes = this.hosts(own).map((name) => ({ name, host: name, port: PORT }));
     const addresses = this.hosts(other).map((name) => `${name}:${PORT}`);

@@ -1,4 +1,4 @@
-import { BASELINE_FORMAT, ByteWriter } from "@kvs/codec/internal";
+import { FORMAT_24, ByteWriter } from "@kvs/codec/internal";
 import { ManyFields, type Shortcuts, assert } from "@kvs/env/internal";
 import {
   BULK_ROWS_MIN,
@@ -266,7 +266,7 @@ export class BatchApplication extends ManyFields {
     const keyBytes = batch.keyTo - batch.keyFrom;
     if (!isLongValue(keyBytes, value.to - value.from)) return this.#beginInsert();
     const bytes = batch.bytes.subarray(value.from, value.to);
-    const sharesPages = this.#deps.checkpointer.format >= BASELINE_FORMAT;
+    const sharesPages = this.#deps.checkpointer.format >= FORMAT_24;
     this.#overflow.begin(bytes, sharesPages ? keyBytes : undefined);
     this.#phase = "value";
   }

@@ -12,7 +12,7 @@ import {
   ValueMove,
   type ValuePages,
 } from "@kvs/btree/internal";
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
+import { FORMAT_24 } from "@kvs/codec/internal";
 import { type Environment, Mutex, scheduleUpkeep, yieldTurn } from "@kvs/env/internal";
 import {
   NO_PAGE,
@@ -203,7 +203,7 @@ export class Compactor {
   async #rearrange(): Promise<number> {
     const { forest, pager, checkpointer } = this.#deps;
     const mayMove = pager.frameCount >= FRAMES_MIN;
-    const sharesPages = checkpointer.format >= BASELINE_FORMAT;
+    const sharesPages = checkpointer.format >= FORMAT_24;
     for (const tree of forest.all()) {
       await this.#prune(tree);
       // Converted values may split their leaves, so those are filled afterwards.

@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
+import { FORMAT_24 } from "@kvs/codec/internal";
 import { type Environment, createRandom, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
@@ -257,7 +257,7 @@ test("in format 24, counts survive a close, and are rebuilt after a crash", asyn
   const storage = newStorage();
   await new InstantWorld(storage).run(async (environment) => {
     const hooks = Object.assign(Object.create(environment.hooks) as Environment["hooks"], {
-      newStoreFormat: BASELINE_FORMAT,
+      newStoreFormat: FORMAT_24,
     });
     const store = await Store.open({ ...environment, hooks }, { ...SMALL, ...COUNTED.store });
     await store.batch(ascending("aaaa", 300, "v".repeat(100)));

@@ -3,7 +3,7 @@ import { type Environment, hashesOf, isKvsError, quote } from "@kvs/env/internal
 import { type Executor, PLAIN } from "../../executors/executor.ts";
 import { protocolError } from "../../base/protocol-error.ts";
 import type { TenantChanged } from "../../requests/tenant-requests.ts";
-import { type ScramVerifier, deriveVerifier, sendNewVerifier } from "../../security/scram.ts";
+import { type ScramVerifier, deriveVerifier, scramVerifier } from "../../security/scram.ts";
 import {
   type TenantChange,
   type TenantDescription,
@@ -132,7 +132,7 @@ export class ExecutorTenants implements Tenants {
       return credentialsOf(name, password, await this.#change(change));
     };
     try {
-      return await this.#sendVerifier(password, create);
+      return await create(await this.#verifierOf(password));
     } catch (error) {
       if (given === undefined || !isKvsError(error, "TENANT_EXISTS")) throw error;
       // Under the salt that the tenant has, the same password gives the same verifier, and the server accepts that.
@@ -183,9 +183,8 @@ export class ExecutorTenants implements Tenants {
     name: string,
     password: string = this.#randomPassword(),
   ): Promise<TenantCredentials> {
-    const changed = await this.#sendVerifier(password, (verifier) =>
-      this.#change({ action: "change", name, verifier }),
-    );
+    const verifier = await this.#verifierOf(password);
+    const changed = await this.#change({ action: "change", name, verifier });
     return credentialsOf(name, password, changed);
   }
 
@@ -197,9 +196,9 @@ export class ExecutorTenants implements Tenants {
     return toHex(this.#environment.random.fill(new Uint8Array(PASSWORD_BYTES)));
   }
 
-  #sendVerifier<T>(password: string, send: (verifier: ScramVerifier) => Promise<T>): Promise<T> {
+  #verifierOf(password: string): Promise<ScramVerifier> {
     checkPassword(password);
-    return sendNewVerifier(hashesOf(this.#environment), this.#environment.random, password, send);
+    return scramVerifier(hashesOf(this.#environment), this.#environment.random, password);
   }
 
   async #change(given: TenantChange): Promise<TenantChanged> {

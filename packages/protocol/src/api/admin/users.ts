@@ -21,7 +21,7 @@ import {
   type ScramVerifier,
   saltPassword,
   scramKeys,
-  sendNewVerifier,
+  scramVerifier,
 } from "../../security/scram.ts";
 
 /**
@@ -212,10 +212,9 @@ export class ExecutorUsers implements Users {
       hashes,
       await saltPassword(hashes, oldPassword, own),
     );
-    await sendNewVerifier(hashes, this.#environment.random, newPassword, (verifier) => {
-      const proof = maskClientKey(hashes, clientKey, { storedKey, verifier });
-      return this.#change({ action: "changePassword", name: own.name, verifier, proof });
-    });
+    const verifier = await scramVerifier(hashes, this.#environment.random, newPassword);
+    const proof = maskClientKey(hashes, clientKey, { storedKey, verifier });
+    await this.#change({ action: "changePassword", name: own.name, verifier, proof });
   }
 
   setRole(name: string, grants: readonly Grant[]): Promise<void> {
@@ -252,13 +251,12 @@ export class ExecutorUsers implements Users {
     return this.#list("keys");
   }
 
-  #changeWithPassword(change: AccountChange, password: string | undefined): Promise<void> {
+  async #changeWithPassword(change: AccountChange, password: string | undefined): Promise<void> {
     if (password === undefined) return this.#change(change);
     checkPassword(password);
     const environment = this.#environment;
-    return sendNewVerifier(hashesOf(environment), environment.random, password, (verifier) =>
-      this.#change({ ...change, verifier }),
-    );
+    const verifier = await scramVerifier(hashesOf(environment), environment.random, password);
+    await this.#change({ ...change, verifier });
   }
 
   async #change(given: AccountChange): Promise<void> {

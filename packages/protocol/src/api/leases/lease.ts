@@ -83,7 +83,7 @@ export interface Lease<Tx = Transaction> extends AsyncDisposable {
 export interface LeaseHolder {
   /** The option `holder` with which the lease was acquired, if any. */
   readonly holder: string | undefined;
-  /** The holder's fencing token. It is `undefined` if the holder runs release 0.2.0. */
+  /** The holder's fencing token. It is `undefined` if a release before 0.3.0 took the lease. */
   readonly token: number | undefined;
 }
 

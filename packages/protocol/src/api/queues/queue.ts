@@ -513,7 +513,7 @@ function encodedJob(data: unknown, options: JobOptions | undefined): AddedJob {
   });
 }
 
-/** Whether `addJobs` can carry the job. A server of release 0.2.0 knows only that request. */
+/** Whether `addJobs` can carry the job. */
 function isPlain({ runAtMs, attempts, timeoutMs, cron }: AddedJob): boolean {
   return (runAtMs ?? attempts ?? timeoutMs ?? cron) === undefined;
 }

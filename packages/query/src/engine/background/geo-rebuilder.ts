@@ -2,7 +2,7 @@
  * Replaces the outdated geospatial indexes of one collection (geo-rule.ts). It only adds a build to the catalog, beside each
  * of them. `IndexBuilder` does that build, and the commit that makes it ready drops the outdated index.
  *
- *   waiting for format 25 ──▶ building ──all documents done──▶ replaced
+ *   outdated ───────────────▶ building ──all documents done──▶ replaced
  *                              │    ▲
  *        a document does not fit    │ after a pause, or at once in a new engine
  *                              ▼    │
@@ -10,9 +10,7 @@
  *
  * 1. The catalog holds the build and its latest failure, so the next leader or program goes on after a crash.
  * 2. Users see only the outdated index. If they drop, replace or hide it, the build follows: `StoredIndex.rebuilds`.
- * 3. A leader of release 0.2.0 would take the build for a user's, so it needs format 25.
  */
-import { FORMAT_25 } from "@kvs/codec/internal";
 import { Backoff } from "@kvs/env/internal";
 import type { BuildFailure, CatalogEntry, StoredIndex } from "../../indexes/catalog.ts";
 import { outdatedIndexes, ruleOfNewIndex } from "../../indexes/geo/geo-rule.ts";
@@ -74,7 +72,7 @@ export class GeoRebuilder {
     const outdated = outdatedIndexes(entry);
     await this.#updateStatus(entry, outdated);
     if (outdated.length === 0) return undefined;
-    if (rows.format < FORMAT_25 || !(await rows.hasFormat25())) return FORMAT_CHECK_MS;
+    if (rows.hasOldFormat) return FORMAT_CHECK_MS;
     let delayMs = Infinity;
     for (const index of outdated) delayMs = Math.min(delayMs, await this.#advance(entry, index));
     return delayMs === Infinity ? undefined : delayMs;

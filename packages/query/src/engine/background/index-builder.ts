@@ -27,7 +27,7 @@ import { IndexChanges } from "../../indexes/index-changes.ts";
 import { namesOf } from "../../indexes/indexed-members.ts";
 import type { Index } from "../../indexes/index-kind.ts";
 import { progressAt, progressKey, rowKeyOfEntry, writeFieldKey } from "../../indexes/index-rows.ts";
-import { canDropSpaces, forgetDropped, hasDropped } from "../../indexes/space-drops.ts";
+import { forgetDropped, hasDropped } from "../../indexes/space-drops.ts";
 import { type DocumentChange } from "../../rows/write-parts.ts";
 import { EXPIRY_MS, type ExpirySchedule } from "./expiry-schedule.ts";
 import { type BuildOutcome, type PassSteps, SortedPass } from "./sorted-pass.ts";
@@ -137,7 +137,7 @@ export class IndexBuilder extends ManyFields {
     const building = indexes.find(({ state, packed }) => state === "building" && !packed);
     if (building?.space !== this.#builtSpace) await this.abandonPass();
     // A build may be waiting for a lock, or for the room that a dropped index takes.
-    if (hasDropped(entry) && (await canDropSpaces(this.#rows))) {
+    if (hasDropped(entry) && !this.#rows.hasOldFormat) {
       const isForgotten = await forgetDropped(this.#rows, this.#catalogs, catalog);
       this.isGone = isForgotten && entry.isDropped === true;
       return this.isGone ? undefined : 0;

@@ -252,12 +252,12 @@ export class CollectionService {
       throw protocolError("BAD_OPTION", message, { details: { mongoCode: 20 } });
     }
     if (!dropTarget && (await this.#describe(to)) !== undefined) throw taken(to);
-    const decide = async ([source, target]: readonly Found[]): Promise<Outcome[]> => {
+    const decide = ([source, target]: readonly Found[]): Outcome[] => {
       if (!source!.exists) throw this.#notFound(collection);
       if (source!.listed.isView === true) throw isView(collection);
       if (target!.exists && (!dropTarget || target!.listed.isView === true)) throw taken(to);
       const { space, collation, isSeries } = source!.listed;
-      const versions = await this.#versionsAbove(target!, source!.listed);
+      const versions = versionsAbove(target!, source!.listed);
       return [
         { listed: detached(source!).listed },
         {
@@ -284,35 +284,11 @@ export class CollectionService {
   /** Lifts the versions of all collections above `highestVersion`, in one commit. A repetition changes nothing. */
   async raiseVersions(highestVersion: number): Promise<void> {
     const names = await this.#spaces.collections(this.#database);
-    const decide = async (found: readonly Found[]): Promise<Outcome[]> => {
-      const outcomes: Outcome[] = [];
-      for (const { listed } of found) {
-        const versions = await this.#versionsAbove({ highestVersion }, listed);
-        outcomes.push({ listed: { ...listed, ...versions } });
-      }
-      return outcomes;
-    };
+    const decide = (found: readonly Found[]): Outcome[] =>
+      found.map(({ listed }) => ({
+        listed: { ...listed, ...versionsAbove({ highestVersion }, listed) },
+      }));
     if (names.length > 0) await whileMoved(() => this.#rewrite(names, decide, {}));
-  }
-
-  /**
-   * Lifts the versions of a space that takes over a name above all versions that the name has had, without rewriting its
-   * documents. A node of release 0.2.0 would ignore that, so in a cluster that has one, only later inserts start higher.
-   *
-   * @param incoming The entry that the space had under its previous name.
-   */
-  async #versionsAbove(
-    { highestVersion }: Pick<Found, "highestVersion">,
-    incoming: Listed,
-  ): Promise<Listed> {
-    const { versionFloor, versionBase } = incoming;
-    const shift = highestVersion - (versionFloor ?? 0);
-    if (shift <= 0) return { versionFloor, versionBase };
-    const mayShift = await this.#rows.hasFormat25();
-    return {
-      versionFloor: highestVersion,
-      versionBase: mayShift ? (versionBase ?? 0) + shift : versionBase,
-    };
   }
 
   /**
@@ -337,12 +313,12 @@ export class CollectionService {
       indexes.push({ ...index, ...rule, space: await this.#spaces.takeNumber() });
     }
     const space = await this.#spaces.takeNumber();
-    const decide = async ([found]: readonly Found[]): Promise<Outcome[]> => {
+    const decide = ([found]: readonly Found[]): Outcome[] => {
       const { listed, entry } = found!;
       if (listed.isView === true) throw isView(collection);
       if (compareValues(rulesOf(entry), rulesOf(before)) !== 0) return [];
       const { collation, isSeries } = listed;
-      const versions = await this.#versionsAbove(found!, {});
+      const versions = versionsAbove(found!, {});
       const named = { space, collation, isSeries, movedAt: MOVED_NOW, ...versions };
       return [{ ...detached(found!), listed: named, incoming: { ...entry, indexes } }];
     };
@@ -465,8 +441,7 @@ export class CollectionService {
         const { listed, entry } = outcome;
         if (outcome.incoming !== undefined) entries.set(incoming!, outcome.incoming);
         if (entry !== undefined) entries.set(spaces[at]!, entry);
-        if (entry?.isDropped === true)
-          markers.push(...(await dropMarkers(this.#rows, spaces[at]!, entry)));
+        if (entry?.isDropped === true) markers.push(...dropMarkers(this.#rows, spaces[at]!, entry));
         if (listed === undefined) continue;
         rows.push({ type: "put", key: keys[at]!, value: encodeDocument(listed as DocumentObject) });
         renamed.push(names[at]!);
@@ -673,4 +648,20 @@ function changed(
   const series = changedSeriesOptions(entry.options, changes);
   const options = storedOptions({ ...entry.options, ...changes, ...series } as Options);
   return { ...(index === undefined ? entry : withChangedIndex(entry, index)), options };
+}
+
+/**
+ * Lifts the versions of a space that takes over a name above all versions that the name has had, without rewriting its
+ * documents.
+ *
+ * @param incoming The entry that the space had under its previous name.
+ */
+function versionsAbove(
+  { highestVersion }: Pick<Found, "highestVersion">,
+  incoming: Listed,
+): Listed {
+  const { versionFloor, versionBase } = incoming;
+  const shift = highestVersion - (versionFloor ?? 0);
+  if (shift <= 0) return { versionFloor, versionBase };
+  return { versionFloor: highestVersion, versionBase: (versionBase ?? 0) + shift };
 }

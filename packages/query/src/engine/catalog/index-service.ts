@@ -22,7 +22,7 @@ import { BackgroundTask } from "../../rows/background-task.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";
-import { canDropSpaces, dropMarkers, hasDropped } from "../../indexes/space-drops.ts";
+import { dropMarkers, hasDropped } from "../../indexes/space-drops.ts";
 import { showValue } from "../../language/show-value.ts";
 import {
   type Catalog,
@@ -133,7 +133,7 @@ export class IndexService {
     for (const [space, task] of Array.from(this.#tasks)) {
       while (!this.#isStopped && this.#tasks.has(space) && task.failure === undefined) {
         const { entry } = await this.#catalogs.current(space);
-        if (!hasDropped(entry) || !(await canDropSpaces(this.#rows))) break;
+        if (!hasDropped(entry) || this.#rows.hasOldFormat) break;
         await sleep(this.#rows.clock, DROP_LOOK_MS);
       }
     }
@@ -271,7 +271,7 @@ export class IndexService {
         const named = living(entry).filter(({ definition }) => definition.name === name);
         if (named.length === 0) return { entries: new Map() };
         const changed = withDropped(entry, named);
-        const rows = await dropMarkers(this.#rows, space, changed);
+        const rows = dropMarkers(this.#rows, space, changed);
         return { entries: new Map([[space, changed]]), rows };
       };
       return this.#catalogs.changeAll({ spaces: [space], keys: [] }, without, write, onCommit);

@@ -402,8 +402,6 @@ export async function engineDependenciesOf(
     ...storePartsOf(environment, store, path),
     log: store.commitLog,
     preparedTree: await store.openTree(PREPARED_TREE),
-    raiseFormat: (format) => store.raiseFormat(format),
-    enabledFormat: () => store.format,
     timeline: new FolderTimeline(environment, path),
   };
 }

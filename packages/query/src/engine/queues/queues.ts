@@ -85,7 +85,6 @@ export class Queues {
       byId.set(key, addition);
       await (checkDocumentSoon(addition.encode(undefined)!, rows.budget) ?? rows.budget.wait());
     }
-    if (jobs.some(needsFormat25)) await this.#deps.rows.requireFormat25();
     const additions = [...byId.values()];
     return whileMoved(async () => {
       const queue = (await this.#find(database, name, true))!;
@@ -262,11 +261,6 @@ function additionOf(key: string, job: AddedJob, nowMs: number, zones?: TimeZones
   const members = { addedAt: toDate(nowMs), attempt: 0, runAt, attempts, timeoutMs };
   const document = encodeJob(members, data.bytes);
   return { id: key, encode: (stored) => (stored === undefined ? document : undefined) };
-}
-
-/** A leader of release 0.2.0 would drop these members, and would take a schedule for a job. */
-function needsFormat25({ cron, attempts, timeoutMs }: AddedJob): boolean {
-  return (cron ?? attempts ?? timeoutMs) !== undefined;
 }
 
 /** Fires the schedules among some row keys, and puts the keys of their new jobs in their place. */

@@ -118,6 +118,24 @@ test("if the page file is full from any disk call on, a folder opens, deletes, a
   expect([...formats]).toEqual([1, 25]);
 });
 
+test("a drop waits for the upgrade of a folder on a full disk, like any put", async () => {
+  const storage = await oldFolder("killed");
+  await withFolder(storage, { hooks: FIRST_RELEASE }, (db) => db.collection("notes").insert({}));
+  let isFull = true;
+  const onCall = ({ operation, path }: DiskCall): DiskVerdict | undefined =>
+    isFull && operation.startsWith("write") && path.endsWith("pages.kvs") ? FULL : undefined;
+
+  await withFolder(storage, { onCall }, async (database, store) => {
+    const notes = database.collection("notes");
+    expect([await notes.drop().catch(codeOf), store.format]).toEqual(["DISK_FULL", 1]);
+
+    isFull = false;
+    await notes.drop();
+
+    expect([await notes.count(), store.format]).toEqual([0, 25]);
+  });
+});
+
 test("a read-only open and Store.open raise nothing", async () => {
   const storage = await oldFolder("killed");
 

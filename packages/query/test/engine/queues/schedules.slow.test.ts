@@ -1,6 +1,6 @@
 /** Schedules and the limits of single jobs, in virtual time. */
 import { type Job, type Queue } from "@kvs/protocol";
-import { hostedExecutor, protocolError } from "@kvs/protocol/internal";
+import { hostedExecutor } from "@kvs/protocol/internal";
 import { expect, test, vi } from "vitest";
 import { RowStore } from "../../../src/rows/row-store.ts";
 import { type Linked, errorOf, withLink } from "../link.ts";
@@ -159,18 +159,6 @@ test("a schedule that was damaged by hand stops, and holds up no job", () =>
 
     expect(seen).toEqual(["tick", "plain"]);
     expect((await queue.schedules())[0]).not.toHaveProperty("runAt");
-  }));
-
-test("what release 0.2.0 would misread is refused until the store has format 25", () =>
-  withQueue(async ({ queue }) => {
-    const tooOld = protocolError("CLUSTER_VERSION", "n3 is too old");
-    using _format = vi.spyOn(RowStore.prototype, "requireFormat25").mockRejectedValue(tooOld);
-    const refusal = { code: "CLUSTER_VERSION", message: tooOld.message };
-
-    await expect(queue.schedule("tick", MINUTELY)).rejects.toMatchObject(refusal);
-    await expect(queue.add(1, { attempts: 1 })).rejects.toMatchObject(refusal);
-    await expect(queue.add(1, { timeoutMs: 1 })).rejects.toMatchObject(refusal);
-    expect(await queue.add(1, { runAt: new Date(0) })).toBe(true);
   }));
 
 test.for([

@@ -40,7 +40,7 @@ export async function placesOf(things: Things, hint = "at"): Promise<string[]> {
 
 /**
  * Gives the empty collection `things` an index named "at", as a release before format 19 stored it. The store then reports
- * format 24, as in a cluster that is being upgraded.
+ * format 24, as it does while a full disk prevents its upgrade.
  *
  * @returns Ends that upgrade.
  */

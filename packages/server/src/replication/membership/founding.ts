@@ -296,9 +296,15 @@ function lostData(path: string): Error {
   return serverError("SERVER_LOST_DATA", message, { details: { path } });
 }
 
-/** The Raft transport of a node that may still have to wait for the other founders: closed until it is a member. */
+/**
+ * The Raft transport of a node that may still have to wait for the other founders: closed until it is a member.
+ *
+ * A peer gets entries and snapshots only after it has been heard. The transport hears no older release, but such a
+ * peer would apply what it is sent. Heartbeats and vote requests pass, because a peer may only ever respond.
+ */
 export class PeerGate implements RaftTransport {
   readonly #transport: RaftTransport;
+  readonly #heard = new Set<NodeId>();
   #isOpen: boolean;
 
   constructor(transport: RaftTransport, isOpen: boolean) {
@@ -317,6 +323,7 @@ export class PeerGate implements RaftTransport {
   start(handlers: TransportHandlers): void {
     this.#transport.start({
       received: (messages) => {
+        this.#heard.add(messages[0]!.from); // all are from one peer
         if (this.#isOpen) handlers.received(messages);
       },
       peerLost: (node) => handlers.peerLost(node),
@@ -325,10 +332,15 @@ export class PeerGate implements RaftTransport {
   }
 
   send(to: NodeId, messages: readonly Message[]): void {
-    if (this.#isOpen) this.#transport.send(to, messages);
+    if (!this.#isOpen) return;
+    this.#transport.send(to, this.#heard.has(to) ? messages : messages.filter(hasNoData));
   }
 
   close(): Promise<void> {
     return this.#transport.close();
   }
+}
+
+function hasNoData({ type }: Message): boolean {
+  return type !== "append-request" && type !== "snapshot-request";
 }

@@ -8,6 +8,7 @@ import { type ClusterNode, type ClusterOptions, addressOf } from "../cluster-opt
 import { refuseForgetful } from "./founding.ts";
 import { startedAlone } from "./lost-disk-check.ts";
 import { type NodeFile, type NodeIdentity } from "./node-file.ts";
+import { checkClusterFormat } from "./older-releases.ts";
 import { removeStore } from "../replica-state.ts";
 
 /** How a node joins an existing cluster. */
@@ -118,7 +119,7 @@ export function drawClusterId({ random }: Environment): number {
 /**
  * Joins a cluster, which assigns the node's identity. After a crash, a repeated call continues the same attempt.
  *
- * @throws {KvsError} `SERVER_HAS_DATA`: the directory already holds data; what `join.ask` throws.
+ * @throws {KvsError} `SERVER_HAS_DATA`: the directory already holds data; `CLUSTER_VERSION`; what `join.ask` throws.
  */
 async function invited(
   { disk, hooks, trace }: Environment,
@@ -131,6 +132,7 @@ async function invited(
   if ((await disk.stat(storePaths(path).pages)) !== undefined) throw hasData(path);
   const invitation = await join.ask(await file.joinAttempt(), newestFormat(hooks));
   const { clusterId, nodeId, isWitness, members, format = FIRST_FORMAT } = invitation;
+  checkClusterFormat(format);
   await file.raiseFormat(format);
   const found = { identity: { clusterId, nodeId, isWitness }, members };
   await file.join(found.identity, members);

@@ -67,7 +67,6 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   const book = openBook(deps);
   const formats = new FormatGate({ ...deps, book });
   replica.raiseFormat = (format) => formats.raise(format);
-  replica.enabledFormat = () => formats.enabled;
   const quorum = new Quorum(clock, node, roster, settings);
   const locations = new MemberLocations(environment, node, roster);
   const witnessList = new WitnessList(environment, roster);

@@ -1,24 +1,24 @@
 /**
- * Recognizes nodes of releases before 0.2.0, and refuses to start among them.
+ * Refuses to start or join among nodes that could misread what this node writes.
  *
- * Every node writes data format 24 or later without asking the others. An older node would misread
- * such data, and as a leader it would damage them: for example, it would ignore a unique index.
- * Three checks keep such a node out:
+ * Every node writes the baseline format without asking the others. A release before 0.3.0 would
+ * misread such data. A cluster of 0.3.0 that has not reached the baseline is refused too: one of its
+ * members may return with an older release, and nodes of 0.3.0 would send it data and elect it.
  *
  * 1. `refuseOlderMembers` stops a node before it changes its directory, so that the directory can
  *    still go back to its release.
- * 2. `PeerReleaseCheck` keeps Raft away from an older member that was down during that start.
- * 3. The leader refuses an older node that asks to join as a member or as a read replica.
+ * 2. Raft's transport refuses an older member that was down during that start, and `PeerGate` sends it no data.
+ * 3. At a join, the leader checks the new node's format, and the new node checks the cluster's.
  */
 import { BASELINE_FORMAT } from "@kvs/codec/internal";
-import { type Environment, type KvsError } from "@kvs/env";
+import { type Environment, type KvsError, describeOlderNodes } from "@kvs/env/internal";
 import { type ClusterStatus, protocolError } from "@kvs/protocol/internal";
 import { askNode } from "../../calls/ask-node.ts";
 import { type ClusterOptions, addressOf } from "../cluster-options.ts";
 import { type NodeFile } from "./node-file.ts";
 
 /** How long a member may take to reveal its release. It is generous, because the member may be overloaded. */
-export const RELEASE_TIMEOUT_MS = 5000;
+const RELEASE_TIMEOUT_MS = 5000;
 
 export interface StartingNode {
   readonly file: NodeFile;
@@ -30,10 +30,10 @@ export interface StartingNode {
 /**
  * Asks the other members for their releases. Call it before anything in the data directory changes.
  *
- * A member whose directory already has format 24 does not ask. It has no way back to protect, and
+ * A member whose directory already has the baseline does not ask. It has no way back to protect, and
  * one forgotten node must not keep the rest of an upgraded cluster from restarting.
  *
- * @throws {KvsError} `CLUSTER_VERSION` if a member runs a release before 0.2.0, or may do so.
+ * @throws {KvsError} `CLUSTER_VERSION` if a member runs a release before 0.3.0, or runs 0.3.0 below the baseline.
  */
 export async function refuseOlderMembers(
   environment: Environment,
@@ -45,28 +45,23 @@ export async function refuseOlderMembers(
       : await askAsMember(environment, node);
   const names = statuses.filter(isOfOlderMember).map(({ nodeName }) => nodeName);
   if (names.length > 0) throw olderReleaseError([...new Set(names)].toSorted());
-  refuseSilentMembers(node.file, statuses);
+  // This member has not confirmed the baseline, so no cluster of the previous release can have reached it.
+  const isRolling = statuses.some(({ dataFormat }) => dataFormat === undefined);
+  if (node.file.identity !== undefined && isRolling) checkClusterFormat(node.file.format);
 }
 
 /**
- * A member that is down may still run an older release. Nodes of 0.2.0 would accept and elect it
- * when it returns, so the first node of a rolling upgrade must have seen every member. Without a
- * running node of 0.2.0, all nodes were stopped for the upgrade, and `PeerReleaseCheck` suffices.
+ * Checks the format of a running cluster in which this node is about to take part.
+ *
+ * @throws {KvsError} `CLUSTER_VERSION` if it is below the baseline.
  */
-function refuseSilentMembers(file: NodeFile, statuses: readonly ClusterStatus[]): void {
-  if (statuses.length === 0 || statuses.some(({ release }) => release !== undefined)) return;
-  const isListed = (id: number): boolean =>
-    statuses.some(({ members }) => members.some((member) => member.id === id));
-  const silent = file.members.filter(
-    ({ id }) =>
-      id !== file.identity?.nodeId && isListed(id) && statuses.every(({ nodeId }) => nodeId !== id),
-  );
-  if (silent.length === 0) return;
-  const nodes = silent.map(({ name }) => name).join(", ");
+export function checkClusterFormat(format: number): void {
+  if (format >= BASELINE_FORMAT) return;
   const message =
-    `${nodes} did not respond, but every member must be known to run 0.2.0 before the first one is upgraded; ` +
-    "start or remove the unreachable nodes, and try again";
-  throw protocolError("CLUSTER_VERSION", message, { details: { nodes } });
+    `the cluster must have data format ${BASELINE_FORMAT} before it gets a node of this version, but has format ${format}; ` +
+    "either run 0.3.0 on this node and all others, including standbys and read replicas, until the leader logs the new format, " +
+    "or stop all nodes and start them on the new version";
+  throw protocolError("CLUSTER_VERSION", message, { details: { format } });
 }
 
 /** Returns the statuses of the other members of a node that has a data directory. */
@@ -112,14 +107,11 @@ async function askAll(
   return statuses.filter((status) => status !== undefined);
 }
 
-/**
- * Whether a status comes from a Raft member of a release before 0.2.0. Members report `timing` from
- * 0.2.0 on. Standby nodes, read replicas and servers without a cluster never report it.
- */
-export function isOfOlderMember(status: ClusterStatus): boolean {
-  const { clusterId, nodeName, members, isStandby, timing } = status;
+/** Whether a status comes from a Raft member of a release before 0.3.0. Only members report `release`. */
+function isOfOlderMember(status: ClusterStatus): boolean {
+  const { clusterId, nodeName, members, isStandby, release } = status;
   const isMember = clusterId !== 0 && members.some(({ name }) => name === nodeName);
-  return isMember && isStandby !== true && timing === undefined;
+  return isMember && isStandby !== true && release === undefined;
 }
 
 /**
@@ -137,11 +129,7 @@ export function checkJoiningRelease(name: string, newestFormat: number, format: 
   throw protocolError("CLUSTER_VERSION", message, { details: { format, newestFormat } });
 }
 
-/** `CLUSTER_VERSION`: the named nodes run a release before 0.2.0. */
-export function olderReleaseError(names: readonly string[]): KvsError {
+function olderReleaseError(names: readonly string[]): KvsError {
   const nodes = names.join(", ");
-  const message =
-    `the version of KVS on ${nodes} is older than 0.2.0, and cannot share a cluster with this version; ` +
-    "either upgrade every node to 0.2.0 first, or stop all nodes and start them on the new version";
-  return protocolError("CLUSTER_VERSION", message, { details: { nodes } });
+  return protocolError("CLUSTER_VERSION", describeOlderNodes(nodes), { details: { nodes } });
 }

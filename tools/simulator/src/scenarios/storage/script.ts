@@ -1,4 +1,4 @@
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
+import { FORMAT_24 } from "@kvs/codec/internal";
 import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { type Snapshot, type StoreOptions } from "@kvs/txn";
 import { StorageViolation, auditStore, compareContent, readContent } from "./audit.ts";
@@ -89,7 +89,7 @@ export class Script {
 
   /** Converts the values of an older format, as a compaction after an upgrade does. */
   async convert(): Promise<void> {
-    await this.store.store.raiseFormat(BASELINE_FORMAT);
+    await this.store.store.raiseFormat(FORMAT_24);
     await this.compact();
   }
 

@@ -1,4 +1,4 @@
-import { BASELINE_FORMAT } from "@kvs/codec/internal";
+import { FORMAT_24 } from "@kvs/codec/internal";
 import { type Environment, type Random, isKvsError, pick, sleep } from "@kvs/env/internal";
 import { type Entry, type Snapshot, Store } from "@kvs/txn";
 import {
@@ -111,7 +111,7 @@ export class Workload {
     else if (choice < 0.04) await this.#options.copies.take(this.#open);
     else if (choice < 0.044) await this.#rotate();
     else if (choice < 0.047) await this.#open.store.compact();
-    else if (choice < 0.065 && this.#open.store.format < BASELINE_FORMAT) await this.#convert();
+    else if (choice < 0.065 && this.#open.store.format < FORMAT_24) await this.#convert();
     else if (choice < 0.065) await this.#openTree(pick(random, TREE_NAMES));
     else if (choice < 0.075) await this.#load(random);
     else if (choice < 0.105) await this.#open.drop(this.#drawRecentSpace(random));
@@ -124,7 +124,7 @@ export class Workload {
 
   async #convert(): Promise<void> {
     const { store } = this.#open;
-    await store.raiseFormat(BASELINE_FORMAT);
+    await store.raiseFormat(FORMAT_24);
     await store.compact();
   }
 
