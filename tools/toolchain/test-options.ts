@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import type { TestUserConfig } from "vitest/config";
+import { repeats } from "./seeds.ts";
 
 /** The options of Vitest that the tiers, the rigs and the trials of mutants share. */
 export const TEST_OPTIONS = {
@@ -27,6 +28,14 @@ export const TEST_OPTIONS = {
   },
   // No package has module-level mutable state, so files may share a process: half the start-up.
   isolate: false,
+  tags: [
+    {
+      name: "deep",
+      description:
+        "An expensive test beside a small form of it. It runs only with TEST_SEEDS above 1.",
+      skip: repeats(1) === 1,
+    },
+  ],
   allowOnly: false,
   // A missing snapshot is a failure; `-u` writes it.
   update: "none",

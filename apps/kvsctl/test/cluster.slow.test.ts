@@ -144,28 +144,32 @@ test("a demonstration runs until Ctrl-C and leaves nothing behind", async () => 
   await expect(connect(told!.url)).rejects.toMatchObject({ code: "CONNECTION_FAILED" });
 });
 
-test("an import into a demonstration of three nodes outlives the leader", async () => {
-  let imported: Promise<Ending> | undefined;
-  let done: Promise<unknown> | undefined;
+test(
+  "an import into a demonstration of three nodes outlives the leader",
+  { tags: "deep" },
+  async () => {
+    let imported: Promise<Ending> | undefined;
+    let done: Promise<unknown> | undefined;
 
-  const ending = await runKvsctl(["demo", "--nodes", "3", "--json"], {
-    cwd: folder,
-    onStdout: (text, kill) => {
-      if (imported !== undefined || !text.endsWith("\n")) return;
-      const told = JSON.parse(text) as Demonstration;
-      imported = runKvsctl(["import", "many", "-"], {
-        cwd: folder,
-        variables: { KVS_URL: told.url },
-        input: killLeaderHalfway(told),
-      });
-      done = imported.then(() => lookAt(told)).finally(() => kill("SIGINT"));
-    },
-  });
+    const ending = await runKvsctl(["demo", "--nodes", "3", "--json"], {
+      cwd: folder,
+      onStdout: (text, kill) => {
+        if (imported !== undefined || !text.endsWith("\n")) return;
+        const told = JSON.parse(text) as Demonstration;
+        imported = runKvsctl(["import", "many", "-"], {
+          cwd: folder,
+          variables: { KVS_URL: told.url },
+          input: killLeaderHalfway(told),
+        });
+        done = imported.then(() => lookAt(told)).finally(() => kill("SIGINT"));
+      },
+    });
 
-  expect(await imported).toMatchObject({ exitCode: 0 });
-  expect(await done).toEqual({ count: 20_000, leader: true });
-  expect(ending.exitCode).toBe(0);
-});
+    expect(await imported).toMatchObject({ exitCode: 0 });
+    expect(await done).toEqual({ count: 20_000, leader: true });
+    expect(ending.exitCode).toBe(0);
+  },
+);
 
 test.each(["0", "10", "many"])("a demonstration of %s nodes is refused", async (nodes) => {
   const ending = await run("demo", "--nodes", nodes);

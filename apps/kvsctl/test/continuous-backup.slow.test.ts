@@ -196,34 +196,38 @@ test("an interrupted restore of a collection shows nothing under its name, and r
   expect(scratchFolders()).toEqual([]);
 });
 
-test("an interrupted restore is not resumed by words that mean a later moment by now", async () => {
-  const target = join(folder, "growing");
-  const write = async (day: string): Promise<void> => {
-    await using source = await open(join(folder, "days"), { ...SMALL, backupTo: target });
-    await source.collection("days").insert({ _id: day });
-    await source.continuousBackup!.flush();
-  };
-  await write("Monday");
-  const words = ["backup", "restore", "--from", "growing", "--collection", "days", "--into"];
-  const forms = { relative: ["--at", "now"], newest: [] };
-  for (const [into, at] of Object.entries(forms)) {
-    const earlier = scratchFolders();
-    await killAtStall([...words, into, ...at], () =>
-      scratchFolders().some((name) => !earlier.includes(name) && isUnpacked(name)),
-    );
-  }
-  await write("Friday");
+test(
+  "an interrupted restore is not resumed by words that mean a later moment by now",
+  { tags: "deep" },
+  async () => {
+    const target = join(folder, "growing");
+    const write = async (day: string): Promise<void> => {
+      await using source = await open(join(folder, "days"), { ...SMALL, backupTo: target });
+      await source.collection("days").insert({ _id: day });
+      await source.continuousBackup!.flush();
+    };
+    await write("Monday");
+    const words = ["backup", "restore", "--from", "growing", "--collection", "days", "--into"];
+    const forms = { relative: ["--at", "now"], newest: [] };
+    for (const [into, at] of Object.entries(forms)) {
+      const earlier = scratchFolders();
+      await killAtStall([...words, into, ...at], () =>
+        scratchFolders().some((name) => !earlier.includes(name) && isUnpacked(name)),
+      );
+    }
+    await write("Friday");
 
-  for (const [into, at] of Object.entries(forms)) {
-    const refusal = await failure(...words, into, ...at);
-    const advised = /contains an interrupted restore .* pass --at (\S+) to resume/.exec(
-      refusal,
-    )![1]!;
-    expect((await run(...words, into, "--at", advised)).stderr).toMatch(/^resuming the restore/);
-    expect(await withServer((live) => live.collection(into).distinct("_id"))).toEqual(["Monday"]);
-  }
-  expect(scratchFolders()).toEqual([]);
-});
+    for (const [into, at] of Object.entries(forms)) {
+      const refusal = await failure(...words, into, ...at);
+      const advised = /contains an interrupted restore .* pass --at (\S+) to resume/.exec(
+        refusal,
+      )![1]!;
+      expect((await run(...words, into, "--at", advised)).stderr).toMatch(/^resuming the restore/);
+      expect(await withServer((live) => live.collection(into).distinct("_id"))).toEqual(["Monday"]);
+    }
+    expect(scratchFolders()).toEqual([]);
+  },
+);
 
 test("an interrupted restore into a directory is not resumed with a relative time", async () => {
   mkdirSync(join(folder, "half", "restore.partial"), { recursive: true });

@@ -44,6 +44,7 @@ class Sites {
 // They are written for a POSIX shell.
 test.skipIf(process.platform === "win32")(
   "the commands of the standby in docs/operating/regions.md print what it says",
+  { tags: "deep", timeout: 600_000 },
   async ({ onTestFinished }) => {
     const { folder, shells } = await openShells();
     const sites = new Sites(folder, await freePorts(2));
@@ -88,7 +89,6 @@ test.skipIf(process.platform === "win32")(
     await untilShown(find("$EAST"), '{"_id":"A-1"}\n{"_id":"A-3"}\n');
     expect(commands).toBeGreaterThan(10);
   },
-  600_000,
 );
 
 test.skipIf(process.platform === "win32")(

@@ -27,6 +27,7 @@ const SERVER_VARIABLES = "export KVS_WAL_SEGMENT_SIZE=1MB";
 // They are written for a POSIX shell.
 test.skipIf(process.platform === "win32")(
   "the commands of docs/operating/security.md print what it says",
+  { tags: "deep" },
   async () => {
     const { folder, shells } = await openShells();
     const blocks = await readBlocks(await freePorts(3));

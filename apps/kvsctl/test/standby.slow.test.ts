@@ -94,72 +94,87 @@ test("sites with logins switch under a client, and the old primary follows", asy
   ).rejects.toThrow(/server/);
 }, 300_000);
 
-test("a standby of a backup target is promoted under a MongoDB driver, and continues the backup", async () => {
-  const { folder, gateways, url, run, start, untilHealth } = await twoSites();
-  const gateway = (own: 0 | 1): string[] => [
-    "--mongodb-port",
-    gateways[own],
-    "--mongodb-other-site",
-    `127.0.0.1:${gateways[1 - own]}`,
-  ];
-  const target = join(folder, "target");
-  await start("a", "--backup-to", target, ...gateway(0));
-  const standby = ["--standby-of", target, "--standby-poll-interval", "1h"];
-  await start("b", "--backup-to", target, ...standby, ...gateway(1));
-  await untilHealth("b", { standby: { state: "following" } });
-  expect((await run("b", "standby", "promote")).stderr).toMatch(
-    /does not contain a fence.*--primary/,
-  );
-  await using driver = new MongoClient(`mongodb://127.0.0.1:${gateways[0]}/?replicaSet=kvs`);
-  const orders = driver.db("shop").collection("orders");
-  await orders.insertOne({ site: "a" });
-
-  const promoted = await run("b", "standby", "promote", "--primary", url("a"), "--json");
-
-  expect(JSON.parse(promoted.stdout)).toMatchObject({ isPlanned: true });
-  await orders.insertOne({ site: "b" });
-  expect(await orders.distinct("site")).toEqual(["a", "b"]);
-  expect((await run("a", "cluster", "status")).stdout).toMatch(/does not accept writes/);
-  await untilHealth("a", { standby: { role: "fenced" } });
-  await untilHealth("b", { backup: { state: "ok", timeline: 2 } });
-}, 300_000);
-
-test("sites with authorities of their own switch over TLS", async () => {
-  const { folder, ports, start } = await twoSites();
-  const kvsctl = async (site: string, ...words: string[]): Promise<string> => {
-    const ending = await runKvsctl(words, { cwd: join(folder, `${site}-tls`) });
-    expect(ending.exitCode, ending.stderr).toBe(0);
-    return ending.stdout;
-  };
-  const file = (site: string, name: string) => join(folder, `${site}-tls`, "certificates", name);
-  const url = (site: "a" | "b") => `kvss://127.0.0.1:${ports[site]}`;
-  const ask = (site: "a" | "b", ...words: string[]) =>
-    kvsctl(site, ...words, "--url", url(site), "--tls-authority-file", file(site, "authority.pem"));
-  const serve = (site: "a" | "b", ...flags: string[]) =>
-    start(
-      site,
-      ...`--node-id ${site} --network-encryption required`.split(" "),
-      `--tls-certificate-file=${file(site, `node-${site}.pem`)}`,
-      `--tls-key-file=${file(site, `node-${site}.key`)}`,
-      `--tls-authority-file=${file(site, "authority.pem")}`,
-      ...flags,
+test(
+  "a standby of a backup target is promoted under a MongoDB driver, and continues the backup",
+  { tags: "deep", timeout: 300_000 },
+  async () => {
+    const { folder, gateways, url, run, start, untilHealth } = await twoSites();
+    const gateway = (own: 0 | 1): string[] => [
+      "--mongodb-port",
+      gateways[own],
+      "--mongodb-other-site",
+      `127.0.0.1:${gateways[1 - own]}`,
+    ];
+    const target = join(folder, "target");
+    await start("a", "--backup-to", target, ...gateway(0));
+    const standby = ["--standby-of", target, "--standby-poll-interval", "1h"];
+    await start("b", "--backup-to", target, ...standby, ...gateway(1));
+    await untilHealth("b", { standby: { state: "following" } });
+    expect((await run("b", "standby", "promote")).stderr).toMatch(
+      /does not contain a fence.*--primary/,
     );
-  for (const site of ["a", "b"]) {
-    mkdirSync(join(folder, `${site}-tls`));
-    await kvsctl(site, "certificate", "create-authority");
-    await kvsctl(site, "certificate", "create-node", site, "--host", "127.0.0.1");
-  }
-  await serve("a");
-  await ask("a", "put", "greeting", "1");
-  await serve(
-    "b",
-    "--standby-of",
-    url("a"),
-    "--standby-authority-file",
-    file("a", "authority.pem"),
-  );
-  await vi.waitFor(() => ask("b", "get", "greeting"), PATIENCE);
+    await using driver = new MongoClient(`mongodb://127.0.0.1:${gateways[0]}/?replicaSet=kvs`);
+    const orders = driver.db("shop").collection("orders");
+    await orders.insertOne({ site: "a" });
 
-  expect(await ask("b", "standby", "promote", "--timeout", "60000")).toMatch(/No write was lost/);
-  expect(await ask("a", "standby", "status")).toMatch(/fenced/);
-}, 300_000);
+    const promoted = await run("b", "standby", "promote", "--primary", url("a"), "--json");
+
+    expect(JSON.parse(promoted.stdout)).toMatchObject({ isPlanned: true });
+    await orders.insertOne({ site: "b" });
+    expect(await orders.distinct("site")).toEqual(["a", "b"]);
+    expect((await run("a", "cluster", "status")).stdout).toMatch(/does not accept writes/);
+    await untilHealth("a", { standby: { role: "fenced" } });
+    await untilHealth("b", { backup: { state: "ok", timeline: 2 } });
+  },
+);
+
+test(
+  "sites with authorities of their own switch over TLS",
+  { tags: "deep", timeout: 300_000 },
+  async () => {
+    const { folder, ports, start } = await twoSites();
+    const kvsctl = async (site: string, ...words: string[]): Promise<string> => {
+      const ending = await runKvsctl(words, { cwd: join(folder, `${site}-tls`) });
+      expect(ending.exitCode, ending.stderr).toBe(0);
+      return ending.stdout;
+    };
+    const file = (site: string, name: string) => join(folder, `${site}-tls`, "certificates", name);
+    const url = (site: "a" | "b") => `kvss://127.0.0.1:${ports[site]}`;
+    const ask = (site: "a" | "b", ...words: string[]) =>
+      kvsctl(
+        site,
+        ...words,
+        "--url",
+        url(site),
+        "--tls-authority-file",
+        file(site, "authority.pem"),
+      );
+    const serve = (site: "a" | "b", ...flags: string[]) =>
+      start(
+        site,
+        ...`--node-id ${site} --network-encryption required`.split(" "),
+        `--tls-certificate-file=${file(site, `node-${site}.pem`)}`,
+        `--tls-key-file=${file(site, `node-${site}.key`)}`,
+        `--tls-authority-file=${file(site, "authority.pem")}`,
+        ...flags,
+      );
+    for (const site of ["a", "b"]) {
+      mkdirSync(join(folder, `${site}-tls`));
+      await kvsctl(site, "certificate", "create-authority");
+      await kvsctl(site, "certificate", "create-node", site, "--host", "127.0.0.1");
+    }
+    await serve("a");
+    await ask("a", "put", "greeting", "1");
+    await serve(
+      "b",
+      "--standby-of",
+      url("a"),
+      "--standby-authority-file",
+      file("a", "authority.pem"),
+    );
+    await vi.waitFor(() => ask("b", "get", "greeting"), PATIENCE);
+
+    expect(await ask("b", "standby", "promote", "--timeout", "60000")).toMatch(/No write was lost/);
+    expect(await ask("a", "standby", "status")).toMatch(/fenced/);
+  },
+);

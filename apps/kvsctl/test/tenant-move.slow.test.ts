@@ -185,38 +185,42 @@ test("the page's restore brings one tenant back to a moment, and leaves the othe
   expect(readdirSync(folder).filter((name) => name.startsWith("kvs-restore"))).toEqual([]);
 });
 
-test("jobs, leases and migrations go on after an export, a backup, a tenant's restore and its move", async () => {
-  await untilBackedUp(0);
-  const [login, restored] = [await createTenant("working"), await createTenant("restored")];
-  const db = await open("old", "working", login);
-  const application = await startApplication(db);
-  const { version } = await db.kv.put("k", 1);
-  const succeed = async (line: string, database = "working"): Promise<void> =>
-    expect(await endingOf(line, { KVS_URL: `kvs://${hostOf("old")}/${database}` })).toEqual(
-      expect.objectContaining({ exitCode: 0 }),
-    );
+test(
+  "jobs, leases and migrations go on after an export, a backup, a tenant's restore and its move",
+  { tags: "deep" },
+  async () => {
+    await untilBackedUp(0);
+    const [login, restored] = [await createTenant("working"), await createTenant("restored")];
+    const db = await open("old", "working", login);
+    const application = await startApplication(db);
+    const { version } = await db.kv.put("k", 1);
+    const succeed = async (line: string, database = "working"): Promise<void> =>
+      expect(await endingOf(line, { KVS_URL: `kvs://${hostOf("old")}/${database}` })).toEqual(
+        expect.objectContaining({ exitCode: 0 }),
+      );
 
-  for (const { name } of await db.collections()) {
-    await succeed(`export ${name} ${name}.jsonl`);
-    await succeed(`import ${name} ${name}.jsonl`, "imported");
-  }
-  await succeed("backup create working.copy");
-  await succeed("backup restore working.copy --data-dir unpacked");
-  await move("working");
-  onTestFinished(async () => void (await roots.new.tenants().drop("working")));
-  await untilBackedUp(version);
-  await succeed(`tenant restore restored --source working --from backups --at ${version} --yes`);
+    for (const { name } of await db.collections()) {
+      await succeed(`export ${name} ${name}.jsonl`);
+      await succeed(`import ${name} ${name}.jsonl`, "imported");
+    }
+    await succeed("backup create working.copy");
+    await succeed("backup restore working.copy --data-dir unpacked");
+    await move("working");
+    onTestFinished(async () => void (await roots.new.tenants().drop("working")));
+    await untilBackedUp(version);
+    await succeed(`tenant restore restored --source working --from backups --at ${version} --yes`);
 
-  await expect(application.idleWorker.closed).rejects.toThrow("TENANT_MOVED");
-  await using unpacked = await openFolder(join(folder, "unpacked"), { database: "working" });
-  const copies = [
-    await open("old", "imported"),
-    unpacked,
-    await open("old", "restored", restored),
-    await open("new", "working", login),
-  ];
-  await Promise.all(copies.map((copy) => application.expectToGoOnIn(copy)));
-});
+    await expect(application.idleWorker.closed).rejects.toThrow("TENANT_MOVED");
+    await using unpacked = await openFolder(join(folder, "unpacked"), { database: "working" });
+    const copies = [
+      await open("old", "imported"),
+      unpacked,
+      await open("old", "restored", restored),
+      await open("new", "working", login),
+    ];
+    await Promise.all(copies.map((copy) => application.expectToGoOnIn(copy)));
+  },
+);
 
 test("the page's move takes all of a tenant along, and loses no write of sixteen writers", async () => {
   const login = await createTenant("shop");

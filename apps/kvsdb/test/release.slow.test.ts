@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { LAYERS, PRINTED, checkExampleTypes, runTwice, saveExample } from "./layer-examples.ts";
 
 const run = promisify(execFile);
@@ -92,7 +93,8 @@ test("the examples of the layers run in a folder of the reader's own", async () 
     if (layer in PRINTED) continue; // the tests of kvsdb's layers run these, twice
     const readme = await readFile(join(user, "node_modules", "@kvs", layer, "README.md"), "utf8");
     for (const [, example] of readme.matchAll(/^```ts\n(.*?)^```$/gms)) {
-      const own = join(user, `${layer}-${++count}`);
+      if (count++ % fixtureSize(4, 1) !== 0) continue;
+      const own = join(user, `${layer}-${count}`);
       await mkdir(own);
       await writeFile(join(own, "example.mts"), example!);
       const { stderr } = await run("node", ["--no-warnings", "example.mts"], { cwd: own }).catch(
@@ -344,29 +346,41 @@ test("the example of an HTTP API passes its tests, starts, and stops at a signal
   expect([status, await once(server, "exit")]).toEqual([404, [0, null]]);
 });
 
-test("the example of a shop passes its tests, in which two releases run through a migration", async () => {
-  const cwd = await installExample("shop", [KVSDB]);
+test(
+  "the example of a shop passes its tests, in which two releases run through a migration",
+  { tags: "deep", timeout: 600_000 },
+  async () => {
+    const cwd = await installExample("shop", [KVSDB]);
 
-  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 8\n# fail 0\n");
-}, 600_000);
+    expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 8\n# fail 0\n");
+  },
+);
 
-test("the example of an outbox passes its test, which kills it with SIGKILL", async () => {
-  const cwd = await installExample("outbox", [KVSDB]);
+test(
+  "the example of an outbox passes its test, which kills it with SIGKILL",
+  { tags: "deep" },
+  async () => {
+    const cwd = await installExample("outbox", [KVSDB]);
 
-  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 1\n# fail 0\n");
-});
+    expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 1\n# fail 0\n");
+  },
+);
 
-test("the example of a search passes its tests", async () => {
+test("the example of a search passes its tests", { tags: "deep" }, async () => {
   const cwd = await installExample("search-texts", [KVSDB]);
 
   expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 3\n# fail 0\n");
 });
 
-test("the example of a replicated SQLite passes its tests, without the database", async () => {
-  const cwd = await installExample("replicated-sqlite", [KVSDB]);
+test(
+  "the example of a replicated SQLite passes its tests, without the database",
+  { tags: "deep" },
+  async () => {
+    const cwd = await installExample("replicated-sqlite", [KVSDB]);
 
-  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 2\n# fail 0\n");
-});
+    expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 2\n# fail 0\n");
+  },
+);
 
 describe.for(["kvsdb", "kvsdb-memory-server"])(
   "%s under the name mongodb-memory-server",
@@ -380,7 +394,8 @@ describe.for(["kvsdb", "kvsdb-memory-server"])(
       ]);
     });
 
-    test("an application of mongoose passes its tests unchanged", async () => {
+    const tags = name === "kvsdb" ? [] : ["deep"];
+    test("an application of mongoose passes its tests unchanged", { tags }, async () => {
       // Vitest's own limits of 5 and 10 s are too short for a busy machine.
       const printed = await testExample(own, "--testTimeout=300000", "--hookTimeout=300000");
 

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { open } from "../src/index.ts";
 import type { Report } from "./programs/sharer.ts";
 
@@ -77,10 +78,10 @@ function run(program: string): Promise<{ readonly stdout: string }> {
   return promisify(execFile)(process.execPath, ["--input-type=module", "-e", head + program]);
 }
 
-test("sixteen callers in processes and a thread go on while the owners die, and each write happens once", async () => {
+test("callers in processes and a thread go on while the owners die, and each write happens once", async () => {
   const sharers = [new Sharer("a", "thread")];
   await sharers[0]!.until("open");
-  sharers.push(new Sharer("b"), new Sharer("c"), new Sharer("d"));
+  sharers.push(...["b", "c", "d"].slice(0, fixtureSize(2, 3)).map((name) => new Sharer(name)));
   await Promise.all(sharers.map((each) => each.until("open")));
 
   for (const each of sharers) each.tell("write");

@@ -16,6 +16,7 @@ import {
 import { createCollection } from "@tanstack/db";
 import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
+import { repeats } from "../../../tools/toolchain/seeds.ts";
 import { open } from "../src/index.ts";
 import { kvsCollectionOptions } from "../src/tanstack.ts";
 import { behind } from "./behind.ts";
@@ -171,7 +172,7 @@ test("generated edits, also of pending rows, keep every other stored value and i
         await stored.deleteMany({});
       },
     ),
-    { seed: 1, numRuns: 400 },
+    { numRuns: repeats(40) },
   );
 });
 

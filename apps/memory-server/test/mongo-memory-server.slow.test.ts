@@ -160,26 +160,30 @@ async function madeValues(people: Collection): Promise<Document[]> {
   return [...(await people.find({}, { projection: { drawn, seen: 1 } }).toArray()), ...sampled];
 }
 
-test("a seed gives the same ids, times and numbers in a thread, in a process, and after a reset", async () => {
-  await using set = await MongoMemoryReplSet.create({ seed: 7, ownProcess: true });
-  await using server = await MongoMemoryServer.create({ seed: 7 });
-  const people = await peopleAt(server);
-  await people.countDocuments(); // a read that draws nothing changes nothing
+test(
+  "a seed gives the same ids, times and numbers in a thread, in a process, and after a reset",
+  { tags: "deep" },
+  async () => {
+    await using set = await MongoMemoryReplSet.create({ seed: 7, ownProcess: true });
+    await using server = await MongoMemoryServer.create({ seed: 7 });
+    const people = await peopleAt(server);
+    await people.countDocuments(); // a read that draws nothing changes nothing
 
-  const first = await madeValues(await peopleAt(set));
-  const second = await madeValues(people);
-  await server.reset();
-  const third = await madeValues(people);
-  await using fork = await set.fork();
-  const copy = await peopleAt(fork);
-  const continued = await madeValues(copy);
-  await fork.reset();
+    const first = await madeValues(await peopleAt(set));
+    const second = await madeValues(people);
+    await server.reset();
+    const third = await madeValues(people);
+    await using fork = await set.fork();
+    const copy = await peopleAt(fork);
+    const continued = await madeValues(copy);
+    await fork.reset();
 
-  expect([second, third]).toEqual([first, first]);
-  expect(await madeValues(copy)).toEqual(continued);
-  expect(first.find(({ seen }) => seen)!["seen"]).toEqual(new Date("2025-01-01T00:00:00.001Z"));
-  expect(await copy.distinct("at")).toEqual([new Date("2025-01-01T00:00:00.004Z")]);
-});
+    expect([second, third]).toEqual([first, first]);
+    expect(await madeValues(copy)).toEqual(continued);
+    expect(first.find(({ seen }) => seen)!["seen"]).toEqual(new Date("2025-01-01T00:00:00.001Z"));
+    expect(await copy.distinct("at")).toEqual([new Date("2025-01-01T00:00:00.004Z")]);
+  },
+);
 
 test("a set with a folder and users keeps both, and avoids a port that is taken", async () => {
   const dbPath = await temporaryFolder();

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { createRandom } from "@kvs/env";
 import { parseHistory, validateHistory } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { FAULTS, type Fault } from "../src/cluster/faults.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioResult } from "../src/scenario.ts";
@@ -10,6 +11,9 @@ import { clusterWith } from "../src/scenarios/cluster.ts";
 
 /** Whatever hangs ends by then; a busy machine needs a few minutes. */
 const TIMEOUT_MS = 900_000;
+
+/** The slow tier has every sixth fault, from the kill of the leader to that of all nodes. */
+const CHOSEN_FAULTS = FAULTS.filter((_, at) => at % fixtureSize(6, 1) === 0);
 
 async function run(
   sandbox: Sandbox,
@@ -28,14 +32,14 @@ async function run(
 }
 
 test(
-  "a cluster of real processes keeps its promises through every fault",
+  "a cluster of real processes keeps its promises through its faults",
   async () => {
     const sandbox = Sandbox.create();
     try {
-      const { violations, counts, acknowledged } = await run(sandbox, 1, [], FAULTS);
+      const { violations, counts, acknowledged } = await run(sandbox, 1, [], CHOSEN_FAULTS);
 
       expect(violations).toEqual([]);
-      expect(FAULTS.filter(({ name }) => counts[name] !== 1)).toEqual([]);
+      expect(CHOSEN_FAULTS.filter(({ name }) => counts[name] !== 1)).toEqual([]);
       expect(acknowledged).toBeGreaterThan(0);
       validateHistory(parseHistory(readFileSync(join(sandbox.folder, "history.jsonl"), "utf8")));
     } finally {
@@ -50,6 +54,7 @@ const LONE_LEADER = FAULTS.find(({ name }) => name === "leader alone")!;
 
 test(
   "a leader that answers before a majority has a write is found out",
+  { tags: "deep", timeout: TIMEOUT_MS },
   async () => {
     const sandbox = Sandbox.create();
     try {
@@ -65,5 +70,4 @@ test(
       sandbox.clean();
     }
   },
-  TIMEOUT_MS,
 );

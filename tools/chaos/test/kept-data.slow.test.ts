@@ -21,17 +21,21 @@ async function foundWith(afterStop: (fleet: Fleet, name: NodeName) => Promise<vo
   return fleet;
 }
 
-test("a write that is committed after the first node has stopped is no difference", async () => {
-  let stops = 0;
-  const cluster = await foundWith(async (fleet) => {
-    if (++stops > 1) return;
-    await using database = await fleet.connect(fleet.worldOf(WITNESS), "late", PATIENCE_MS);
-    await database.kv.put("late", true);
-  });
+test(
+  "a write that is committed after the first node has stopped is no difference",
+  { tags: "deep" },
+  async () => {
+    let stops = 0;
+    const cluster = await foundWith(async (fleet) => {
+      if (++stops > 1) return;
+      await using database = await fleet.connect(fleet.worldOf(WITNESS), "late", PATIENCE_MS);
+      await database.kv.put("late", true);
+    });
 
-  expect(await compareReplicas(cluster)).toEqual([]);
-  expect(cluster.violations).toEqual([]);
-});
+    expect(await compareReplicas(cluster)).toEqual([]);
+    expect(cluster.violations).toEqual([]);
+  },
+);
 
 test("stores that end at the same write and hold different rows are found", async () => {
   const cluster = await foundWith(async (fleet, name) => {

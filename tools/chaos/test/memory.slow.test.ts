@@ -5,15 +5,20 @@ import { gatewayMemoryScenarios } from "../src/scenarios/gateway-memory.ts";
 import { memoryScenarios } from "../src/scenarios/memory.ts";
 import { runOneRound } from "./one-round.ts";
 
+const IN_SLOW_TIER = new Set(["memory-batches", "memory-frames"]);
+
 const missingCgroup = whatIsLacking();
 const scenarios = [...memoryScenarios("least"), ...gatewayMemoryScenarios("least")];
 
 describe.skipIf(missingCgroup !== undefined)(
   missingCgroup ?? "in a memory cgroup of 512 MB",
   () => {
-    test.each(scenarios)("a server lives through $name", async (scenario) => {
-      expect(await runOneRound(scenario)).toMatchObject({ rounds: 1, violations: [] });
-    });
+    for (const scenario of scenarios) {
+      const tags = IN_SLOW_TIER.has(scenario.name) ? [] : ["deep"];
+      test(`a server lives through ${scenario.name}`, { tags }, async () => {
+        expect(await runOneRound(scenario)).toMatchObject({ rounds: 1, violations: [] });
+      });
+    }
   },
 );
 

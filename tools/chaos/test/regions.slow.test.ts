@@ -7,6 +7,7 @@ const TIMEOUT_MS = 600_000;
 
 test(
   "the preferred region is cut off, gets the leader back afterwards, and no acknowledged write is lost",
+  { tags: "deep", timeout: TIMEOUT_MS },
   async () => {
     const { violations, rounds, acknowledged } = await runOneRound(regionsWith(["eu"]));
 
@@ -14,5 +15,4 @@ test(
     expect(rounds).toBe(1);
     expect(acknowledged).toBeGreaterThan(0);
   },
-  TIMEOUT_MS,
 );

@@ -14,6 +14,7 @@ import * as fc from "fast-check";
 import * as v from "valibot";
 import { describe, expect, test } from "vitest";
 import * as z from "zod";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 
 type Values = fc.Arbitrary<unknown>;
 /** A name, the type of the field `value`, its generated values, and the invalid values of point 2. */
@@ -219,7 +220,7 @@ async function compare(schema: Schema, values: Values, invalid?: unknown[]): Pro
       expect(await isStored(database, { value }), "a value that the library refuses").toBe(false);
     }
   });
-  await fc.assert(agrees, { numRuns: 500 });
+  await fc.assert(agrees, { numRuns: fixtureSize(100, 500) });
 
   expect(acceptedCount).toBeGreaterThan(0);
   for (const value of invalid ?? [])

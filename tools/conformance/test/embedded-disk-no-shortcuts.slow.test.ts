@@ -1,4 +1,4 @@
 import { diskSubject } from "./disk-subject.ts";
-import { testSubject } from "./test-subject.ts";
+import { sampleOf, testSubject } from "./test-subject.ts";
 
-testSubject(diskSubject({ shortcutsOff: ["all"] }));
+testSubject(sampleOf(diskSubject({ shortcutsOff: ["all"] })));

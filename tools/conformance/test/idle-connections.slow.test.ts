@@ -5,16 +5,18 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { IdleHolder } from "../src/idle-connections.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { wait } from "../src/walks.ts";
 
 /** The server's default limit. */
-const CONNECTIONS_MAX = 10_000;
+const DEFAULT_MAX = 10_000;
+const CONNECTIONS_MAX = fixtureSize(1000, DEFAULT_MAX);
 /** Connections that never say hello. They end after 10 s, so on a busy machine they cannot help to fill the server. */
-const MUTE = 999;
+const MUTE = CONNECTIONS_MAX / 10 - 1;
 /** Sockets beside them that send nothing at all. */
-const BARE = 500;
+const BARE = CONNECTIONS_MAX / 20;
 /** The connection of the client that works. */
 const ACTIVE = 1;
 /** Those that say hello and nothing more, in two processes. */
@@ -40,7 +42,8 @@ test.skipIf(missingDescriptors !== undefined)(
   { timeout: 900_000 },
   async () => {
     const folder = await mkdtemp(join(tmpdir(), "kvs-idle-"));
-    const server = await ServerProcess.start(folder);
+    const flags = CONNECTIONS_MAX === DEFAULT_MAX ? [] : [`--limit-connections=${CONNECTIONS_MAX}`];
+    const server = await ServerProcess.start(folder, ...flags);
     const database = await server.connect();
     await using first = new IdleHolder();
     await using second = new IdleHolder();

@@ -1,4 +1,4 @@
 import { serverSubject } from "./served-subjects.ts";
-import { testSubject } from "./test-subject.ts";
+import { sampleOf, testSubject } from "./test-subject.ts";
 
-testSubject(serverSubject("--network-thread", "off"));
+testSubject(sampleOf(serverSubject("--network-thread", "off")));

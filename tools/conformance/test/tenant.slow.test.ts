@@ -1,4 +1,4 @@
 import { tenantSubject } from "./served-subjects.ts";
-import { testSubject } from "./test-subject.ts";
+import { sampleOf, testSubject } from "./test-subject.ts";
 
-testSubject(tenantSubject());
+testSubject(sampleOf(tenantSubject()));

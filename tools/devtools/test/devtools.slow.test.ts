@@ -98,7 +98,7 @@ test("Vite evaluates the module that opens it again after an edit", async () => 
   expect(await site.text("/")).toBe("second edition, visit 2");
 });
 
-describe("a page and a route of Next.js share the database", () => {
+describe("a page and a route of Next.js share the database", { tags: "deep" }, () => {
   const next = UserProject.tool("next/dist/bin/next");
   const listen = ["--hostname", "127.0.0.1", "--port", "0"];
 

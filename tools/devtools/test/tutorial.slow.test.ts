@@ -21,9 +21,15 @@ test("the tutorial's files end as those of examples/tracker", () => {
   expect(Object.fromEntries(kept)).toEqual(Object.fromEntries(written));
 });
 
+test("the tutorial's first three steps print what it shows", async () => {
+  await using reader = await TutorialReader.create();
+
+  await expect(reader.readUpTo("Start the database")).resolves.toBeUndefined();
+});
+
 test(
   "each command prints what the tutorial shows, and the tracker outlasts its leader",
-  { timeout: 900_000 },
+  { tags: "deep", timeout: 900_000 },
   async () => {
     await using reader = await TutorialReader.create();
     const origin = reader.withPorts("http://127.0.0.1:3000");

@@ -53,7 +53,7 @@ test("the index of the manual leads to every page of docs", () => {
   expect(pages.filter((page) => !links.includes(`/${page}`))).toEqual([]);
 });
 
-describe("the built site", () => {
+describe("the built site", { tags: "deep" }, () => {
   const site = join(TOOL, "dist", "site", "html");
   const read = (path: string): string => readFileSync(join(site, path), "utf8");
   const pages = new Map<string, string>();

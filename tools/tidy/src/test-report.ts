@@ -21,7 +21,8 @@ export interface FileReport {
 
 export interface CaseReport {
   readonly name: string;
-  readonly state: TestState;
+  /** `deferred` means that the test is left to the deep tier. */
+  readonly state: TestState | "deferred";
   readonly durationMs: number;
   /** Concurrent tests share a process, so each of them includes the time of the others. */
   readonly cpuMs: number;
@@ -59,7 +60,7 @@ function reportCase(test: TestCase): CaseReport {
   const { state, errors = [] } = test.result();
   return {
     name: test.fullName,
-    state,
+    state: state === "skipped" && test.tags.includes("deep") ? "deferred" : state,
     durationMs: Math.round(test.diagnostic()?.duration ?? 0),
     cpuMs: test.meta().cpuMs ?? 0,
     errors: errors.map((error) => error.stack ?? error.message),

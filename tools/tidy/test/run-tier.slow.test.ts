@@ -43,7 +43,7 @@ test("a tier counts scripts and tests, and names the failed and skipped tests", 
 test.skipIf(!hasProc)(
   "a tier reports each file's CPU time, with that of the programs that the file starts",
   async () => {
-    const spin = "while (process.cpuUsage().user < 1_500_000);";
+    const spin = "for (let n = 0; process.cpuUsage().user < 800_000; ) while (++n % 1e6);";
     const setup = JSON.stringify(join(ROOT, "tools/toolchain/vitest.setup.ts"));
 
     const lines = await run([], {
@@ -55,7 +55,25 @@ test.skipIf(!hasProc)(
 
     const costs = lines.flatMap((line) => [...line.matchAll(/^ *([\d.]+) s {2}(\S+)$/g)]);
     expect(new Set(costs.map(([, , file]) => file))).toEqual(new Set(["a.test.js", "b.test.js"]));
-    expect(Number(costs.find(([, , file]) => file === "b.test.js")![1])).toBeGreaterThan(1.4);
+    expect(Number(costs.find(([, , file]) => file === "b.test.js")![1])).toBeGreaterThan(0.7);
+  },
+);
+
+test.for([
+  ["1", "1 passed, 0 failed"],
+  ["10", "1 passed, 1 failed"],
+] as const)(
+  "with TEST_SEEDS=%s, a tier with a failing deep test ends with %s",
+  async ([factor, counts]) => {
+    const config = `process.env.TEST_SEEDS = "${factor}";
+    const { tags } = (await import("${import.meta.resolve("../../toolchain/test-options.ts")}")).TEST_OPTIONS;
+    export default { test: { name: "fast", globals: true, tags } };`;
+    const tests = `${PASSING} test("is large", { tags: "deep" }, () => expect(1).toBe(2));`;
+
+    const lines = await run([], { "vitest.config.mjs": config, "a.test.js": tests });
+
+    expect(lines).not.toContain("skip is large");
+    expect(lines.at(-1)).toBe(counts);
   },
 );
 
