@@ -20,7 +20,7 @@
  *     dist/THIRD-PARTY-LICENSES.txt       of the libraries that are in the files
  *
  * Everything is bundled: no package of ours or of others is asked for when KVS is installed or started.
- * `npm install` of a git URL runs this with the Node.js, and the packages of the root's manifest, that it finds.
+ * `npm install` of a git URL runs this with only the packages of the root's manifest.
  */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";

@@ -6,10 +6,6 @@
  */
 const installer = process.env.npm_config_user_agent ?? "";
 if (!installer.startsWith("pnpm/")) {
-  try {
-    await import("./build.mjs");
-  } catch (error) {
-    await import("./programs/check-node.cjs"); // says so if the bundler does not run on this Node.js
-    throw error;
-  }
+  await import("../../tools/toolchain/check-node.mjs");
+  await import("./build.mjs");
 }

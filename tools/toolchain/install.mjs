@@ -7,7 +7,9 @@
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { delimiter, join } from "node:path";
+// oxlint-disable-next-line import/no-unassigned-import -- It ends the process on an older Node.js.
+import "./check-node.mjs";
 
 const IS_WINDOWS = process.platform === "win32";
 /** What npm installs for the program. */
@@ -25,7 +27,7 @@ const WORKSPACE_FOLDERS = ["packages", "apps", "tools"];
 export async function installToolchain(root) {
   const hash = hashManifests(root);
   const stamp = readStamp(root);
-  const isFresh = stamp.hash === hash && existsSync(pinnedNode(root));
+  const isFresh = stamp.hash === hash;
   if (isFresh && existsSync(join(stamp.pnpmDirectory, PNPM_FILE))) return stamp.pnpmDirectory;
 
   const pnpmPackage = pinnedPnpm(root);
@@ -35,16 +37,9 @@ export async function installToolchain(root) {
   return pnpmDirectory;
 }
 
-/** The file of the pinned Node.js. On Windows `.bin` may have only a script for it, which cannot be started without a shell. */
-export function pinnedNode(root) {
-  const file = IS_WINDOWS ? ["node", "bin", "node.exe"] : [".bin", "node"];
-  return join(root, "node_modules", ...file);
-}
-
 /** The variables under which the pinned tools run. */
 export function toolchainEnvironment(root, pnpmDirectory) {
   const path = [join(root, "node_modules", ".bin"), pnpmDirectory, process.env.PATH ?? ""];
-  if (IS_WINDOWS) path.unshift(dirname(pinnedNode(root)));
   // Compiler and linter are written in Go. Collecting less often saves them a tenth of their time.
   const collector = { GOGC: "300", GOMEMLIMIT: "2GiB" };
   return {

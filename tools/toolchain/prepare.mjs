@@ -1,6 +1,6 @@
 /**
- * Installs the workspace with the pinned pnpm unless nothing changed; then a script can `exec` the
- * pinned Node.js, so that signals to npm reach the program itself.
+ * Installs the workspace with the pinned pnpm unless nothing changed. A script then starts its
+ * program with `exec`, so that signals to npm reach the program itself.
  */
 import { fileURLToPath } from "node:url";
 import { installToolchain } from "./install.mjs";

@@ -5,7 +5,7 @@ const FIRST_MAJOR = 26;
 const { node, bun, deno } = process.versions;
 // Bun and Deno name an older Node.js, although they have all that KVS needs.
 if (!bun && !deno && Number.parseInt(node, 10) < FIRST_MAJOR) {
-  throw asOneLine(`KVS needs Node.js ${FIRST_MAJOR} or newer; this is Node.js ${node}`);
+  throw asOneLine(`KVS does not run on Node.js ${node}; install Node.js ${FIRST_MAJOR} or newer`);
 }
 
 /**

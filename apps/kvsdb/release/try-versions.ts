@@ -23,7 +23,7 @@ const USES = [
     'require("mongodb-memory-server").MongoMemoryServer.create().then((server) => server.stop())',
   ],
 ];
-const NEEDED = /KVS needs Node\.js 26 or newer; this is Node\.js \d/;
+const NEEDED = /KVS does not run on Node\.js [\d.]+; install Node\.js 26 or newer/;
 
 /**
  * Installs the package with each npm, also as the test server, and uses it with each Node.js; the registry provides them. It comes from the git

@@ -29,7 +29,7 @@ export function checkManifests(tree: SourceTree): Finding[] {
     ...checkDependencies(tree, project),
     ...(project.kind === "package" ? checkPackage(tree, project, projects) : []),
   ]);
-  return [...findings, ...checkRoot(tree, projects), ...checkNodeVersion(tree)];
+  return [...findings, ...checkRoot(tree, projects)];
 }
 
 /** Rules for packages, apps and tools alike. */
@@ -199,20 +199,6 @@ export function readCatalog(tree: SourceTree): Map<string, string> {
   const [, catalog = ""] = text.split(/^catalog:$/m);
   const lines = catalog.matchAll(/^ {2}"?([^":\n]+)"?: (\S+)$/gm);
   return new Map(Array.from(lines, ([, name, version]) => [name!, version!]));
-}
-
-/** Three places name the pinned Node.js: for version managers, for pnpm's checks, and the binary. */
-function checkNodeVersion(tree: SourceTree): Finding[] {
-  const file = WORKSPACE_FILE;
-  if (!tree.has(file) || !tree.has(".node-version")) return [];
-  const pinned = tree.read(".node-version").trim();
-  const findings: Finding[] = [];
-  for (const [index, line] of tree.read(file).split("\n").entries()) {
-    const version = /^(?:nodeVersion|  node): ([\d.]+)$/.exec(line)?.[1];
-    if (version === undefined || version === pinned) continue;
-    findings.push({ file, line: index + 1, message: `.node-version says ${pinned}` });
-  }
-  return findings;
 }
 
 interface Expectations {

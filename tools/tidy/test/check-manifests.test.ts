@@ -148,13 +148,3 @@ test("the root names what goes into its bundle, in versions that npm understands
     'package.json:8 "@kvs/env" does not go into the bundle: tools belong to tools/tidy',
   ]);
 });
-
-test("the pinned Node.js has one version", () => {
-  const tree = treeOf({
-    ".node-version": "24.1.0\n",
-    "package.json": JSON.stringify(ROOT),
-    "pnpm-workspace.yaml": "nodeVersion: 24.1.0\n\ncatalog:\n  node: 24.2.0\n  node-x: 1.0.0\n",
-  });
-
-  expect(shown(checkManifests(tree))).toEqual(["pnpm-workspace.yaml:4 .node-version says 24.1.0"]);
-});

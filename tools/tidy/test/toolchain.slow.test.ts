@@ -1,11 +1,12 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile, chmod } from "node:fs/promises";
+import { chmod, cp, mkdir, mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { runCommand } from "../src/run-command.ts";
 
-const TOOLCHAIN = join(import.meta.dirname, "..", "..", "toolchain");
+const REPOSITORY = join(import.meta.dirname, "../../..");
+const TOOLCHAIN = join(REPOSITORY, "tools/toolchain");
 
 let root = "";
 
@@ -25,10 +26,7 @@ beforeEach(async () => {
   await script(
     join(bin, "pnpm"),
     `fs.appendFileSync("calls", "pnpm " + process.argv[2] + "\\n");
-    for (const file of ["node_modules/.bin/node", "node_modules/node/bin/node.exe"]) {
-      fs.mkdirSync(require("node:path").dirname(file), { recursive: true });
-      fs.writeFileSync(file, "");
-    }`,
+    fs.mkdirSync("node_modules", { recursive: true });`,
   );
 });
 
@@ -84,4 +82,37 @@ test("an unknown command is refused before anything is installed", async () => {
 
   expect(exitCode).toBe(2);
   expect(output).toContain('Unknown command "nonsense"');
+});
+
+test.each([
+  "test",
+  "test:slow",
+  "test:deep",
+  "test:rigs",
+  "coverage",
+  "start",
+  "kvsctl",
+  "demo",
+  "prepack",
+  "postprepare",
+])("npm run %s on an older Node.js says what to install, and installs nothing", async (name) => {
+  const copied = ["tools/toolchain", "apps/kvsdb/programs", "apps/kvsdb/prepare.mjs"];
+  for (const path of ["package.json", "exec.cmd", ...copied]) {
+    await cp(join(REPOSITORY, path), join(root, path), { recursive: true });
+  }
+  const preload = join(root, "older-node.mjs");
+  await writeFile(preload, 'Object.defineProperty(process.versions, "node", { value: "24.1.0" });');
+  const words = ["--silent", `--node-options=--import=${pathToFileURL(preload).href}`, "run", name];
+  const before = await readdir(root);
+
+  const result = await runCommand("npm", words, {
+    cwd: root,
+    variables: { npm_config_user_agent: "npm/11.0.0" },
+  });
+
+  expect(result).toEqual({
+    exitCode: 1,
+    output: "KVS does not run on Node.js 24.1.0; install Node.js 26 or newer\n",
+  });
+  expect(await readdir(root)).toEqual(before);
 });
