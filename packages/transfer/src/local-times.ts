@@ -13,10 +13,12 @@ export function hasZone(field: string): boolean {
 
 /** @throws {TransferFailure} if the name is neither an IANA time zone nor an offset. */
 export function checkTimeZone(timeZone: string): void {
+  // oxlint-disable-next-line eslint/no-restricted-globals -- Asks for the object, reads no clock.
   if (typeof Temporal === "undefined")
     throw new TransferFailure("time zones need Temporal, which this browser or runtime lacks");
   try {
-    Temporal.Now.zonedDateTimeISO(timeZone);
+    // oxlint-disable-next-line eslint/no-restricted-globals -- With a fixed instant it reads no clock.
+    Temporal.Instant.fromEpochMilliseconds(0).toZonedDateTimeISO(timeZone);
   } catch (cause) {
     const expected = "a name such as Europe/Berlin, or an offset such as +01:00";
     const message = `the time zone must be ${expected}, but got ${JSON.stringify(timeZone)}`;
@@ -30,6 +32,7 @@ export function checkTimeZone(timeZone: string): void {
  * @param notes Gets a time that the clocks skip, or show twice.
  */
 export function fromLocalTime(local: Date, timeZone: string, notes: ReadNotes): Date {
+  // oxlint-disable-next-line eslint/no-restricted-globals -- With a string it reads no clock.
   const time = Temporal.PlainDateTime.from(local.toISOString().slice(0, -1));
   try {
     return toDate(time.toZonedDateTime(timeZone, { disambiguation: "reject" }).epochMilliseconds);
