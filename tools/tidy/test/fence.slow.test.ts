@@ -19,13 +19,19 @@ afterEach(async () => {
   await rm(root, { recursive: true });
 });
 
-async function check(compilerOptions: object, lines = poison, source = ""): Promise<string[]> {
+async function check(
+  compilerOptions: object,
+  lines = poison,
+  source = "",
+  lintConfig: object = {},
+): Promise<string[]> {
   const files = {
     "packages/wal/package.json": manifestOf("wal"),
     "packages/wal/tsconfig.json": JSON.stringify({
       compilerOptions: { target: "ES2024", lib: ["ES2024"], strict: true, ...compilerOptions },
     }),
     "packages/wal/src/wal.ts": source,
+    ".oxlintrc.json": JSON.stringify(lintConfig),
     [POISON]: `${lines.join("\n")}\n`,
   };
   for (const [file, text] of Object.entries(files)) {
@@ -35,7 +41,7 @@ async function check(compilerOptions: object, lines = poison, source = ""): Prom
   return shown(await checkFence(treeOf(files), root));
 }
 
-test("no line of poison.txt compiles in the pure packages of this repository", async () => {
+test("the pure packages of this repository reject every line of poison.txt", async () => {
   const repository = join(import.meta.dirname, "../../..");
 
   expect(shown(await checkFence(await readSourceTree(repository), repository))).toEqual([]);
@@ -56,6 +62,15 @@ test("a source that declares a global for all leaks it", async () => {
   const source = "export {};\ndeclare global {\n  var process: { exit(code: number): void };\n}\n";
 
   expect(await check({ types: [] }, poison, source)).toHaveLength(1);
+});
+
+test("a line that compiles leaks unless the linter bans it", async () => {
+  const lines = [...poison, "Date.now();", "Math.random();"];
+  const lintConfig = { rules: { "no-restricted-globals": ["error", "Date"] } };
+
+  expect(await check({ types: [] }, lines, "", lintConfig)).toEqual([
+    'packages/wal/tsconfig.json:1 the fence leaks: "Math.random();" compiles in wal',
+  ]);
 });
 
 test("a project in which nothing compiles is no proof", async () => {
