@@ -6,11 +6,11 @@ export type BinaryFormat = (typeof BINARY_FORMATS)[number];
 
 export const UUID_SUBTYPE = 4;
 
-const LETTERS_AND_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-const ALPHABETS = {
-  base64: `${LETTERS_AND_DIGITS}+/`,
-  base64url: `${LETTERS_AND_DIGITS}-_`,
-  hex: "0123456789ABCDEF",
+/** Matches a character outside each alphabet. `Uint8Array.fromBase64` would skip white space. */
+const NOT_A_DIGIT = {
+  base64: /[^A-Za-z\d+/]/,
+  base64url: /[^\w-]/,
+  hex: /[^A-Fa-f\d]/,
 };
 
 /** `undefined` if the bytes do not fit the format. `auto` is `uuid` for a UUID, else `base64`. */
@@ -19,10 +19,9 @@ export function bytesToText({ bytes, subtype }: Binary, format: BinaryFormat): s
   if (format === "utf8") return isUtf8(bytes) ? decodeUtf8(bytes) : undefined;
   if (format === "uuid" || (format === "auto" && isUuid))
     return isUuid ? new UUID(bytes).toString() : undefined;
-  const alphabet = ALPHABETS[format === "auto" ? "base64" : format];
-  const digits = regrouped(bytes, 8, Math.log2(alphabet.length));
-  const text = decodeUtf8(digits.map((digit) => alphabet.charCodeAt(digit)));
-  return alphabet === ALPHABETS.base64 ? text.padEnd(Math.ceil(text.length / 4) * 4, "=") : text;
+  if (format === "hex") return bytes.toHex().toUpperCase();
+  if (format === "base64url") return bytes.toBase64({ alphabet: format, omitPadding: true });
+  return bytes.toBase64();
 }
 
 /** `undefined` if the text does not fit the format. */
@@ -33,26 +32,13 @@ export function textToBytes(text: string, format: BinaryFormat): Uint8Array | un
     return /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text)
       ? new UUID(text).bytes
       : undefined;
-  const alphabet = ALPHABETS[format];
-  const bare = format === "hex" ? text.toUpperCase() : text.replace(/==?$/, "");
+  const digits = format === "hex" ? text : text.replace(/==?$/, "");
   const isWhole =
-    format === "base64url" ? bare.length % 4 !== 1 : text.length % (format === "hex" ? 2 : 4) === 0;
-  const digits = encodeUtf8(bare).map((code) => alphabet.indexOf(String.fromCharCode(code)));
-  if (!isWhole || digits.includes(0xff)) return undefined;
-  const bits = Math.log2(alphabet.length);
-  return regrouped(digits, bits, 8).slice(0, Math.floor((digits.length * bits) / 8));
-}
-
-/** The same bits in groups of another width; zeros fill the last group. */
-function regrouped(groups: Uint8Array, fromBits: number, toBits: number): Uint8Array {
-  const result = new Uint8Array(Math.ceil((groups.length * fromBits) / toBits));
-  const mask = (1 << toBits) - 1;
-  let [held, heldBits, at] = [0, 0, 0];
-  for (const group of groups) {
-    held = (held << fromBits) | group;
-    for (heldBits += fromBits; heldBits >= toBits; heldBits -= toBits)
-      result[at++] = (held >>> (heldBits - toBits)) & mask;
-  }
-  if (heldBits > 0) result[at] = (held << (toBits - heldBits)) & mask;
-  return result;
+    format === "base64url"
+      ? digits.length % 4 !== 1
+      : text.length % (format === "hex" ? 2 : 4) === 0;
+  if (!isWhole || NOT_A_DIGIT[format].test(digits)) return undefined;
+  return format === "hex"
+    ? Uint8Array.fromHex(digits)
+    : Uint8Array.fromBase64(digits, { alphabet: format });
 }
