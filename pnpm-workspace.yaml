@@ -71,7 +71,7 @@ catalog:
   mingo: 7.2.8
   modern-tar: 0.8.7
   mongodb: 8.0.0
-  mongoose: 9.15.1
+  mongoose: 9.15.2
   msgpackr: 2.1.6
   oxfmt: 0.86.0
   oxlint: 1.101.0
@@ -93,7 +93,7 @@ catalog:
   pg-boss: 12.45.0
   "@types/pg": 8.23.1
   yaml: 2.9.1
-  zod: 4.7.3
+  zod: 4.7.4
   arktype: 3.0.11
   valibot: 1.6.0
   "@valibot/to-json-schema": 1.8.1
@@ -128,7 +128,7 @@ catalog:
   "@codemirror/state": 6.7.6
   "@codemirror/view": 6.45.0
   "@lezer/highlight": 1.2.5
-  preact: 11.3.0
+  preact: 11.3.1
   uplot: 1.6.32
   d3-geo: 3.1.2
   d3-selection: 3.0.1
@@ -149,8 +149,8 @@ catalog:
   # For examples/.
   "@hono/node-server": 2.2.0
   "@hono/zod-validator": 0.9.4
-  hono: 5.0.9
-  better-auth: 1.7.32
+  hono: 5.0.10
+  better-auth: 1.7.33
   nodemailer: 11.4.4
   "@types/react": 19.3.5
   "@types/react-dom": 19.3.0
