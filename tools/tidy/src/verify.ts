@@ -38,7 +38,7 @@ const TIERS: Readonly<Record<string, Tier>> = {
       ...["conformance", "oracle", "simulator"].map((tool) => `tools/${tool}/`),
     ],
     variables: { BUNDLE_DIR: inRoot("dist"), RELEASE_DIR: inRoot("release") },
-    vitestArguments: ["--coverage", `--reporter=${inRoot("tools/mutants/src/map-reporter.ts")}`],
+    vitestArguments: ["--coverage"],
   },
 };
 /** The scripts that build what the tests start. */
