@@ -51,8 +51,6 @@ export default {
       include: CORE_PACKAGES.map((name) => `packages/${name}/src/**`),
       exclude: ["packages/*/src/{index,internal}.ts"],
       reporter: ["text", "json"],
-      // The folder above has the test map of `pnpm mutants`, which must survive an interrupted run.
-      reportsDirectory: "coverage/report",
       reportOnFailure: true,
       thresholds: Object.fromEntries(
         CORE_PACKAGES.map((name) => [`packages/${name}/**`, { lines: 90, branches: 90 }]),

@@ -3,12 +3,7 @@ import { join } from "node:path";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
 import { type Random, shuffle } from "@kvs/env/internal";
 import { type Change, ROOT } from "./change.ts";
-import { type LineRange } from "./line-diff.ts";
-
-/** A random change, and the lines that it replaces. */
-export interface DrawnChange extends Change {
-  readonly lines: LineRange;
-}
+import { type LineRange } from "./changed-lines.ts";
 
 type Mutation = Awaited<ReturnType<Instrumenter["instrument"]>>["mutants"][number];
 
@@ -28,7 +23,7 @@ export async function drawChanges(
   candidates: ReadonlyMap<string, readonly LineRange[]>,
   count: number,
   random: Random,
-): Promise<DrawnChange[]> {
+): Promise<Change[]> {
   const places = [...candidates].flatMap(([file, ranges]) => {
     const source = readFileSync(join(ROOT, file), "utf8");
     return source
@@ -37,7 +32,7 @@ export async function drawChanges(
       .filter(({ line }) => ranges.some(({ start, end }) => start <= line && line < end));
   });
   const mutations = new Map<string, readonly Mutation[]>();
-  const changes: DrawnChange[] = [];
+  const changes: Change[] = [];
   for (const { file, source, line } of shuffle(random, places)) {
     if (changes.length === count) break;
     if (!mutations.has(file)) mutations.set(file, await listMutations(file, source));
@@ -50,7 +45,6 @@ export async function drawChanges(
     changes.push({
       id: `${changes.length + 1} ${file}:${line} ${mutatorName}`,
       file,
-      lines: { start: line, end: location.end.line + 2 },
       ...unique(source, offsetOf(source, location.start), offsetOf(source, location.end), text),
     });
   }

@@ -6,8 +6,8 @@ import { hasProc, readProcessStat } from "../../toolchain/process-stat.ts";
 export interface Ended {
   readonly exitCode: number | null;
   readonly output: string;
-  /** The time that its processes computed or slept. */
-  readonly usedMs: number;
+  /** The time that its processes computed or slept, in the step that took the longest. */
+  readonly longestStepMs: number;
   /** Whether it was killed at its limit. */
   readonly isLate: boolean;
 }
@@ -15,7 +15,10 @@ export interface Ended {
 interface RunOptions {
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
+  /** The limit of each step. */
   readonly limitMs: number;
+  /** A new step begins whenever this number changes. Without it, the program has one step. */
+  readonly readProgress?: () => number;
 }
 
 const SAMPLE_MS = 250;
@@ -28,7 +31,7 @@ const SAMPLE_MS = 250;
 export async function runLimited(
   program: string,
   given: readonly string[],
-  { cwd, env, limitMs }: RunOptions,
+  { cwd, env, limitMs, readProgress = () => 0 }: RunOptions,
 ): Promise<Ended> {
   // A group of its own: the processes of the tests end with it.
   const child = spawn(program, given, {
@@ -39,24 +42,37 @@ export async function runLimited(
   });
   const end = (): void => killGroup(child.pid!);
   process.once("exit", end);
+  // A process that a failed test has left behind would keep the pipes open.
+  child.once("exit", end);
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding("utf8").on("data", (text: string) => (output += text));
   }
-  let [computedMs, sleptMs] = [0, 0];
+  let computedMs = 0;
+  let sleptMs = 0;
+  let longestStepMs = 0;
+  let step = { progress: readProgress(), startMs: 0 };
   const timer = setInterval(() => {
     const sample = sampleGroup(child.pid!);
     computedMs = Math.max(computedMs, sample.computedMs);
     if (sample.isAsleep) sleptMs += SAMPLE_MS;
-    if (computedMs + sleptMs > limitMs) end();
+    const usedMs = computedMs + sleptMs;
+    const progress = readProgress();
+    if (progress !== step.progress) step = { progress, startMs: usedMs };
+    longestStepMs = Math.max(longestStepMs, usedMs - step.startMs);
+    if (longestStepMs > limitMs) end();
   }, SAMPLE_MS);
   try {
     const exitCode = await new Promise<number | null>((resolve, reject) => {
       child.once("error", reject);
       child.once("close", resolve);
     });
-    const usedMs = computedMs + sleptMs;
-    return { exitCode, output, usedMs, isLate: exitCode === null && usedMs > limitMs };
+    return {
+      exitCode,
+      output,
+      longestStepMs,
+      isLate: exitCode === null && longestStepMs > limitMs,
+    };
   } finally {
     clearInterval(timer);
     process.off("exit", end);

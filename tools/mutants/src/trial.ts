@@ -1,6 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { type Change, ROOT, changedEnvironment } from "./change.ts";
 import { type Mutant } from "./catalogue.ts";
 import { type Ended, runLimited } from "./run-limited.ts";
@@ -15,6 +15,7 @@ export type Trial =
       readonly name: string;
       /** The value of `TEST_SEEDS`, which multiplies the repetitions of randomized tests. */
       readonly seedFactor: number;
+      /** The limit of each test. */
       readonly limitMs: number;
     }
   | {
@@ -35,10 +36,35 @@ export interface Verdict {
   readonly type: "noticed" | "unseen" | "unfit";
   /** By what, or why. */
   readonly reason: string;
-  /** The test file that failed, if one did. */
-  readonly failedFile?: string;
+  /** The test file that failed or hung, if one did. */
+  readonly failedFile?: string | undefined;
+  /** The time of the slowest test, if all passed. */
+  readonly longestTestMs?: number;
 }
 
+/** What a trial passes to changed.vitest.config.ts. */
+export interface TrialPlan {
+  readonly files: readonly string[];
+  /** Gets a line with the path of the test file whenever a file or a test begins. */
+  readonly progressFile: string;
+  /** Gets the `TrialReport`, as JSON. */
+  readonly reportFile: string;
+}
+
+export interface TrialReport {
+  readonly passed: number;
+  readonly failure: Failure | undefined;
+}
+
+interface Failure {
+  /** `setup` means that a file did not load, or that a hook for all its tests failed. */
+  readonly type: "test" | "setup" | "unhandled";
+  /** The absolute path of the test file. A crash of the worker has none. */
+  readonly path: string | undefined;
+  readonly message: string;
+}
+
+const VITEST: string = join(ROOT, "node_modules/vitest/vitest.mjs");
 const VITEST_CONFIG: string = join(import.meta.dirname, "../changed.vitest.config.ts");
 const SIMULATOR: string = join(ROOT, "tools/simulator/src/main.ts");
 /** Seeds that are tried when the one that is named does not find a mutant any more. */
@@ -75,79 +101,72 @@ export function trialsOf({ tests = {}, seeds = {}, shows }: Mutant): Trial[] {
 
 /** Runs a trial on changed sources, in processes of its own. */
 export function tryChanges(changes: readonly Change[], trial: Trial): Promise<Verdict> {
-  const env = { NODE_COMPILE_CACHE: COMPILE_CACHE, ...changedEnvironment(changes) };
+  // A trial without changes must run the same programs as one with them, and so no bundle either.
+  const { BUNDLE_DIR: _bundle, ...variables } = changedEnvironment(changes);
+  const env = { NODE_COMPILE_CACHE: COMPILE_CACHE, ...variables };
   return trial.type === "tests" ? runTests(env, trial) : runSeeds(env, trial);
-}
-
-/** What Vitest reports, as far as it is read: https://vitest.dev/guide/reporters.html#json-reporter */
-interface Report {
-  readonly numPassedTests: number;
-  readonly numFailedTests: number;
-  readonly testResults: readonly {
-    readonly name: string;
-    readonly status: string;
-    readonly message?: string;
-    readonly assertionResults: readonly {
-      readonly fullName: string;
-      readonly failureMessages?: readonly string[];
-    }[];
-  }[];
 }
 
 async function runTests(
   env: NodeJS.ProcessEnv,
-  { files, name, seedFactor, limitMs }: Trial & { readonly type: "tests" },
+  trial: Trial & { readonly type: "tests" },
 ): Promise<Verdict> {
+  const { files, name, seedFactor, limitMs } = trial;
   const folder = mkdtempSync(join(tmpdir(), "kvs-mutant-"));
   try {
-    const reportFile = join(folder, "report.json");
-    const pattern = name.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
-    const given = ["run", "--config", VITEST_CONFIG, "-t", pattern];
-    const ended = await runLimited(join(ROOT, "node_modules/.bin/vitest"), given, {
+    const plan: TrialPlan = {
+      files,
+      progressFile: join(folder, "progress"),
+      reportFile: join(folder, "report.json"),
+    };
+    writeFileSync(plan.progressFile, "");
+    const given = [VITEST, "run", "--config", VITEST_CONFIG, "-t", RegExp.escape(name)];
+    const ended = await runLimited(process.execPath, given, {
       cwd: ROOT,
-      env: {
-        ...env,
-        REPORT_FILE: reportFile,
-        TEST_ORDER: JSON.stringify(files),
-        TEST_SEEDS: String(seedFactor),
-      },
+      env: { ...env, TRIAL_PLAN: JSON.stringify(plan), TEST_SEEDS: String(seedFactor) },
       limitMs,
+      readProgress: () => statSync(plan.progressFile).size,
     });
-    if (ended.isLate) return { type: "noticed", reason: "the tests do not end" };
-    return judgeReport(reportFile, ended, `no test in ${files.join()} is called "${name}"`);
+    return judgeTests(plan, ended, name);
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-function judgeReport(file: string, { exitCode, output }: Ended, ifNone: string): Verdict {
-  let report: Report;
-  try {
-    report = JSON.parse(readFileSync(file, "utf8")) as Report;
-  } catch {
-    return { type: "unfit", reason: `Vitest left no report: ${output.trim()}` };
+function judgeTests(
+  { files, progressFile, reportFile }: TrialPlan,
+  ended: Ended,
+  name: string,
+): Verdict {
+  const fileAt = (path: string): string | undefined => files.find((file) => path.endsWith(file));
+  const lastFile = fileAt(readFileSync(progressFile, "utf8").trimEnd());
+  if (ended.isLate) return { type: "noticed", reason: "a test does not end", failedFile: lastFile };
+  if (!existsSync(reportFile)) {
+    const reason = `Vitest left no report: ${ended.output.trim()}`;
+    return { type: "unfit", reason, failedFile: lastFile };
   }
-  const { numPassedTests, numFailedTests, testResults } = report;
-  const failure = testResults
-    .flatMap(({ assertionResults }) => assertionResults)
-    .flatMap(({ fullName, failureMessages = [] }) =>
-      failureMessages.map((message) => `${fullName}: ${firstLine(message)}`),
-    )[0];
+  const { passed, failure } = JSON.parse(readFileSync(reportFile, "utf8")) as TrialReport;
+  if (failure !== undefined) {
+    const type = showsNothing(failure, name) ? "unfit" : "noticed";
+    const failedFile = fileAt(failure.path ?? "") ?? lastFile;
+    return { type, reason: firstLine(failure.message), failedFile };
+  }
+  if (passed === 0 && name !== "") {
+    return { type: "unfit", reason: `no test in ${files.join()} is called "${name}"` };
+  }
+  if (ended.exitCode !== 0) {
+    return { type: "unfit", reason: `Vitest failed: ${ended.output.trim()}`, failedFile: lastFile };
+  }
+  return { type: "unseen", reason: `${passed} tests pass`, longestTestMs: ended.longestStepMs };
+}
+
+/** Whether a failure says nothing about the tests' power to find bugs. */
+function showsNothing({ type, message }: Failure, name: string): boolean {
+  // The named test has not run, or the changed source has not loaded.
+  if (type === "setup" && (name !== "" || /^SyntaxError| does not fit /u.test(message)))
+    return true;
   // A test's own timeout goes by the clock, and so may come from a busy machine. A name that is not defined is no subtle bug.
-  if (/(?:Test|Hook) timed out|ReferenceError/u.test(failure ?? ""))
-    return { type: "unfit", reason: failure! };
-  const failed = testResults.find(({ status }) => status === "failed");
-  if (numFailedTests > 0) {
-    const failedFile = relative(ROOT, failed!.name);
-    return { type: "noticed", reason: failure ?? "a test failed", failedFile };
-  }
-  if (numPassedTests === 0) {
-    const message = testResults.find((result) => result.message)?.message;
-    return { type: "unfit", reason: message ?? ifNone };
-  }
-  // An assertion that fails outside any test also ends the run with an error.
-  if (exitCode !== 0) return { type: "noticed", reason: "an unhandled error" };
-  return { type: "unseen", reason: `${numPassedTests} tests pass` };
+  return /(?:Test|Hook) timed out|ReferenceError/u.test(firstLine(message));
 }
 
 async function runSeeds(

@@ -7,12 +7,13 @@ export interface Attempt {
   readonly trials: readonly Trial[];
 }
 
-/** How an attempt ended. */
-export interface Outcome extends Verdict {
+/** How an attempt ended. `deep` means that only the deep tier notices the change. */
+export interface Outcome extends Omit<Verdict, "type"> {
+  readonly type: Verdict["type"] | "deep";
   readonly change: Change;
 }
 
-/** Makes all attempts, some at a time, and prints a line for each as it ends, and the change if nothing noticed it. */
+/** Makes all attempts, some at a time, and prints each outcome as it comes. */
 export async function tryAll(
   attempts: readonly (() => Promise<Outcome>)[],
   { jobs, print }: { readonly jobs: number; readonly print: (line: string) => void },
@@ -23,13 +24,17 @@ export async function tryAll(
     for (const attempt of left) {
       const outcome = await attempt();
       outcomes.push(outcome);
-      const { change, type, reason } = outcome;
-      print(`${type.padEnd(8)} ${change.id}, ${reason}`);
-      if (type !== "noticed") print(`- ${change.find}\n+ ${change.replace}`);
+      print(describeOutcome(outcome));
     }
   };
   await Promise.all(Array.from({ length: jobs }, work));
   return outcomes;
+}
+
+/** Returns a line with the result, and the change too unless it was noticed. */
+export function describeOutcome({ change, type, reason }: Outcome): string {
+  const line = `${type.padEnd(8)} ${change.id}, ${reason}`;
+  return type === "noticed" ? line : `${line}\n- ${change.find}\n+ ${change.replace}`;
 }
 
 /** Makes an attempt. */

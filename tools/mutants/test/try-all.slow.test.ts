@@ -3,7 +3,7 @@ import { listMutants } from "../src/catalogue.ts";
 import { trialsOf } from "../src/trial.ts";
 import { tryOne } from "../src/try-all.ts";
 
-// These show that a trial changes the sources and reads the verdict. `pnpm mutants` tries all mutants.
+// These show that a trial changes the sources and reads the verdict. The deep tier tries all mutants.
 test.each(["pager.ignore-checksum", "wal.ack-before-sync"])("%s is noticed", async (id) => {
   const change = listMutants().get(id)!;
   const trials = trialsOf(change).filter(({ type }) => type === "tests");
