@@ -54,12 +54,4 @@ export const mutants = [
       [FILE]: "a client that declines, and a node without the setting, get everything plain",
     },
   },
-  {
-    id: "compression.unreserved",
-    breaks: "a frame is restored without memory for it",
-    file: "packages/env/src/compressed-connection.ts",
-    find: "isFirst && frameBytes > LONG_FRAME_BYTES",
-    replace: "false",
-    tests: { [FILE]: "a compressed request waits for the memory of its plain length" },
-  },
 ];

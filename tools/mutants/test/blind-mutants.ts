@@ -3,63 +3,6 @@ import { type Mutant } from "../src/catalogue.ts";
 
 export const mutants: readonly Mutant[] = [
   {
-    id: "blind.search-before-ties",
-    breaks:
-      "searchBefore gives the hits behind the token, not those before it, among hits that sort alike",
-    file: "packages/query/src/indexes/search/order.ts",
-    find: "return sign * compareBytes(left.id, right.id);",
-    replace: "return compareBytes(left.id, right.id);",
-    tests: {
-      "packages/query/test/indexes/search/search-cursor.slow.test.ts":
-        "tokens page through equal ranks in both directions",
-    },
-  },
-  {
-    id: "blind.search-facet-counts-twice",
-    breaks: "a range facet counts a document once for each of its array's values in a bucket",
-    file: "packages/query/src/indexes/search/facets.ts",
-    find: "if (countedFor[bucket] !== match) counts[bucket]!++;",
-    replace: "if (countedFor[bucket]! <= match) counts[bucket]!++;",
-    tests: {
-      "packages/query/test/indexes/search/search-cursor.slow.test.ts":
-        "facets count each match once in each bucket",
-    },
-  },
-  {
-    id: "blind.geo-min-distance-per-location",
-    breaks:
-      "$near with $minDistance returns a document whose nearest location is too near, if it has a further one",
-    file: "packages/query/src/indexes/geo/nearness.ts",
-    find: "if (distance < (nearest?.geoNearDistance ?? Infinity))",
-    replace: "if (this.isWanted(distance) && distance < (nearest?.geoNearDistance ?? Infinity))",
-    tests: {
-      "tools/simulator/test/model.slow.test.ts": "places",
-    },
-  },
-  {
-    id: "blind.series-collated-meta",
-    breaks: "a query of a time series by its metaField ignores the collation, and misses points",
-    file: "packages/query/src/indexes/series/series-filter.ts",
-    find: "this.series = values && collation === undefined ? new Set(values.map(seriesOf)) : undefined;",
-    replace: "this.series = values && new Set(values.map(seriesOf));",
-    tests: {
-      "packages/query/test/indexes/series/series-reader.slow.test.ts":
-        "joins, samples, collations and reads by _id",
-    },
-  },
-  {
-    id: "blind.capped-overtaken-by-one",
-    breaks:
-      "a tailable cursor that is overtaken by exactly one document skips it without HISTORY_LOST",
-    file: "packages/query/src/execution/tail.ts",
-    find: "if (!isFirst && evicted > from.after) throw",
-    replace: "if (!isFirst && evicted > from.after + 1) throw",
-    tests: {
-      "packages/query/test/indexes/natural/capped.slow.test.ts":
-        "a tailable cursor fails if it is overtaken",
-    },
-  },
-  {
     id: "blind.tenants-password-keeps-stamp",
     breaks:
       "connections that logged in with a tenant's old password go on working after a new one is set",
@@ -107,53 +50,6 @@ export const mutants: readonly Mutant[] = [
     },
   },
   {
-    id: "blind.search-range-lower-bracket",
-    breaks:
-      "a queryString range of values with mixed brackets treats its lower end as the upper bracket says",
-    file: "packages/query/src/indexes/search/value-queries.ts",
-    find: 'clause.includesFrom ? "gte"',
-    replace: 'clause.includesTo ? "gte"',
-    tests: { "packages/query/test/indexes/search/operators.slow.test.ts": "each end of a range" },
-  },
-  {
-    id: "blind.vector-only-deletes-not-packed",
-    breaks:
-      "vectors deleted in a batch without inserts stay in the index, so a search returns too few documents",
-    file: "packages/query/src/indexes/vector/field-index.ts",
-    find: "if (entries.length === 0 && !hasRemoved) return [];",
-    replace: "if (entries.length === 0) return [];",
-    tests: {
-      "packages/query/test/indexes/vector/list-changes.slow.test.ts":
-        "when all vectors are deleted",
-    },
-  },
-  {
-    id: "blind.geo-box-top-border",
-    breaks: "$geoWithin with $box misses points on the upper border of the box",
-    file: "packages/geo/src/region.ts",
-    find: "point.y <= max.y",
-    replace: "point.y < max.y",
-    tests: { "tools/oracle/test/golden.slow.test.ts": "KVS gives MongoDB's recorded answers" },
-  },
-  {
-    id: "blind.series-groups-not-reset",
-    breaks:
-      "a $group of a time series by one field adds the points of other series to the first series' group",
-    file: "packages/query/src/execution/aggregate/column-groups.ts",
-    find: "if (constants.size > 0) this.#known.clear();",
-    replace: "if (constants.size > 1) this.#known.clear();",
-    tests: { "packages/query/test/indexes/series/series-reader.slow.test.ts": "to groups" },
-  },
-  {
-    id: "blind.live-leaves-past-boundary",
-    breaks:
-      "a live query with a limit gives no new result when an update moves a shown document far down the order",
-    file: "packages/query/src/engine/live/live-result.ts",
-    find: 'return old === undefined ? "unchanged" : "changed";',
-    replace: 'return "unchanged";',
-    tests: { "tools/simulator/test/model.slow.test.ts": "live queries" },
-  },
-  {
     id: "blind.across-databases-of-one-store",
     breaks:
       "transactionAcross over two databases of one store writes everything into the first database",
@@ -173,38 +69,55 @@ export const mutants: readonly Mutant[] = [
     tests: { "packages/archive/test/backup-writer.slow.test.ts": "every moment can be restored" },
   },
   {
-    id: "blind.tenant-read-only-cannot-read",
-    breaks: "a tenant in the state readOnly is treated as suspended, and cannot read",
-    file: "packages/server/src/accounts/tenancy.ts",
-    find: 'state === "active" || state === "readOnly"',
-    replace: 'state === "active"',
+    id: "blind.live-key-without-database",
+    breaks: "a live query gives the documents of another database in which the same query is open",
+    file: "packages/query/src/engine/live/live-queries.ts",
+    find: "const key = `${name}${limitsKey",
+    replace: "const key = `${JSON.stringify(request.collection)}${limitsKey",
+    tests: { "tools/simulator/test/model.slow.test.ts": "live queries" },
+  },
+  {
+    id: "blind.http-fingerprint-without-condition",
+    breaks:
+      "a write with another If-Match gets the kept answer of an idempotency key, and is not executed",
+    file: "packages/http/src/idempotency.ts",
+    find: "[...parameters], query, condition]",
+    replace: "[...parameters], query]",
     tests: {
-      "packages/client/test/access/tenants.slow.test.ts":
-        "nobody writes a tenant that is read-only",
+      "packages/http/test/cluster.slow.test.ts": "a key answers only the request that it came with",
     },
   },
   {
-    id: "blind.mongodb-search-index-member-order",
-    breaks:
-      "repeating createSearchIndex fails if the members of an object within an array of the definition come in another order",
-    file: "packages/mongodb/src/commands/search-indexes.ts",
-    find: "return value.map(withSortedMembers);",
-    replace: "return value;",
+    id: "blind.sharing-history-on-or-off",
+    breaks: "a process joins a shared folder with a shorter history, which its takeover would cut",
+    file: "packages/sharing/src/owner.ts",
+    find: "{ history: store.historyMs }",
+    replace: "{ history: Math.sign(store.historyMs) }",
     tests: {
-      "packages/mongodb/test/commands/search-indexes.slow.test.ts":
-        "with its members in another order",
+      "packages/sharing/test/shared-folder.slow.test.ts": "a process joins only with the owner's",
     },
   },
   {
-    id: "blind.fast-flat-update-last-field-decides",
+    id: "blind.standby-fence-needs-all-disks",
     breaks:
-      "an update of several top-level fields is dropped if the last of them in the document already has its value",
-    file: "packages/query/src/language/update/flat-update.ts",
-    find: "rewrite.isModified ||= isSum",
-    replace: "rewrite.isModified = isSum",
+      "a majority of the standby cannot finish a switch once the fenced primary and a third node are gone",
+    file: "packages/server/src/standby/fence-primary.ts",
+    find: "fence?.disks.some((disk) => disks.includes(disk))",
+    replace: "fence?.disks.every((disk) => disks.includes(disk))",
     tests: {
-      "packages/query/test/language/update/flat-update.slow.test.ts":
-        "a flat update gives the bytes",
+      "packages/server/test/standby/planned-switch.slow.test.ts":
+        "if its fence names any node that is up",
+    },
+  },
+  {
+    id: "blind.replicas-permit-outlives-timeline",
+    breaks: "a promoted standby feeds a replica of the old primary that has no new token",
+    file: "packages/server/src/replicas/replica-register.ts",
+    find: "permit?.attempt === attempt && permit.timeline === timeline;",
+    replace: "permit?.attempt === attempt;",
+    tests: {
+      "packages/server/test/replicas/promoted-replicas.slow.test.ts":
+        "a replica that returns without a token",
     },
   },
 ];

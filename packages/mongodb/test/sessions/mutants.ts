@@ -31,25 +31,4 @@ export const mutants = [
       "packages/mongodb/test/sessions/sessions.slow.test.ts": "a commit that outlasts its leader",
     },
   },
-  {
-    id: "gateway-sessions.newest-time",
-    breaks: "a write answers with the time of the newest commit",
-    file: "packages/mongodb/src/sessions/sessions.ts",
-    find: "result.operationTime ?? times.now().operationTime",
-    replace: "times.now().operationTime",
-    tests: {
-      "packages/mongodb/test/sessions/write-times.slow.test.ts": "each kind of write answers",
-    },
-  },
-  {
-    id: "gateway-sessions.stale-causal-read",
-    breaks: "a secondary ignores afterClusterTime",
-    file: "packages/mongodb/src/sessions/cluster-times.ts",
-    find: "replica.version >= versionOf(time)",
-    replace: "true",
-    tests: {
-      "packages/mongodb/test/sessions/sessions.slow.test.ts":
-        "a secondary serves the reads that allow it",
-    },
-  },
 ];

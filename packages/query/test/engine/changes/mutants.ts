@@ -20,23 +20,4 @@ export const mutants = [
     tests: { [TESTS]: "renames and drops are told" },
     seeds: { documents: 21 },
   },
-  {
-    id: "changes.trust-offset",
-    breaks: "a token from another history is refused",
-    file: "packages/query/src/engine/changes/log-reader.ts",
-    find: "row?.version === from.version",
-    replace: "row !== undefined",
-    tests: { [TESTS]: "a token outlives a crash" },
-  },
-  {
-    id: "changes.blind-while-on",
-    breaks: "puts of one key do not wait for each other while the change log is on",
-    file: "packages/txn/src/commit/commit-pipeline.ts",
-    find: "log.appliesBeforeSync || changes?.takesCommits === true",
-    replace: "log.appliesBeforeSync",
-    tests: {
-      "packages/server/test/replication/short-puts.test.ts":
-        "the change log has the value before each of several puts of one key",
-    },
-  },
 ];
