@@ -67,7 +67,7 @@ async function sendBadly({ network, clock: time }: Environment): Promise<void> {
   const envelope = { group: 1, from: 2, to: 1, term: 3 };
   const sound: Message = { type: "heartbeat-response", ...envelope, round: 200, patienceTicks: 0 };
   const forged: Message = { ...sound, from: 3 };
-  const hello = Uint8Array.of(...text("KVSRAFT1"), 7, 2);
+  const hello = Uint8Array.of(...text("KVSRAFT1"), 7, 2, 0, 0, 0, 0, 5, ...text("0.3.0"));
   const damaged = encodeFrame(7, [sound]).slice();
   damaged[damaged.length - 2] = damaged[damaged.length - 2]! ^ 4;
   const frames = [

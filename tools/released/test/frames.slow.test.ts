@@ -75,21 +75,11 @@ test("a server answers what a client of the previous release sent as that releas
     }
   }
 
-  // The response to a GET now ends with the expiry, which a released client skips.
-  const getIds = requests.flatMap(([id, code, , , innerCode]) =>
-    GET_CODES.has(code === RequestCode.WITHIN ? innerCode : code) ? [id] : [],
-  );
-  const known = received.map((message) =>
-    getIds.includes(message[0]) && message[1] === ResponseStatus.OK
-      ? message.slice(0, -1)
-      : message,
-  );
-  expect(known.toSorted(byId)).toMatchObject(expected.toSorted(byId));
+  expect(received.toSorted(byId)).toMatchObject(expected.toSorted(byId));
 });
 
 type Message = readonly unknown[];
 
-const GET_CODES: ReadonlySet<unknown> = new Set([RequestCode.GET, RequestCode.GET_FOR_UPDATE]);
 const UNPACKR = new Unpackr({ int64AsType: "number", useRecords: false });
 /** Versions and session times: whole numbers beyond 32 bits. */
 const LONG_MIN = 2 ** 32;
