@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import type { TestUserConfig } from "vitest/config";
-import { repeats } from "./seeds.ts";
 
 /** The options of Vitest that the tiers, the rigs and the trials of mutants share. */
 export const TEST_OPTIONS = {
@@ -28,14 +27,7 @@ export const TEST_OPTIONS = {
   },
   // No package has module-level mutable state, so files may share a process: half the start-up.
   isolate: false,
-  tags: [
-    {
-      name: "deep",
-      description:
-        "An expensive test beside a small form of it. It runs only with TEST_SEEDS above 1.",
-      skip: repeats(1) === 1,
-    },
-  ],
+  tags: [{ name: "deep", description: "The large form of a test. Only the deep tier runs it." }],
   allowOnly: false,
   // A missing snapshot is a failure; `-u` writes it.
   update: "none",

@@ -21,6 +21,9 @@ expect.addEqualityTesters([
 // Stripped types leave every position as it is. Without maps, modules load and errors are made faster.
 process.setSourceMapsEnabled(false);
 
+// The tag's own option `skip` would not do, because `test.skipIf(false)` overrides it.
+beforeEach(({ task, skip }) => skip(task.tags?.includes("deep") === true && repeats(1) === 1));
+
 // For the report of tools/tidy. These hooks are registered first, so they run after the test's own cleanup.
 const fileStartMs = usedCpuMs();
 // oxlint-disable-next-line no-empty-pattern -- Vitest requires a pattern for the fixtures

@@ -92,7 +92,7 @@ function scalesWithSeeds(test: string): boolean {
   // The iteration of a set includes the members that are added during it.
   const files = new Set([test]);
   for (const file of files) {
-    if (/TEST_SEEDS|"fast-check"/u.test(read(file))) return true;
+    if (/TEST_SEEDS|"fast-check"|tags.*"deep"/u.test(read(file))) return true;
     for (const imported of listImports(file)) files.add(imported);
   }
   return false;

@@ -104,6 +104,7 @@ test.skipIf(missingCommit !== undefined)(
 
 test.skipIf(missingCommit !== undefined)(
   "with TLS and login, a current node follows and leads nodes of 0.3.0, also after they restart",
+  { tags: "deep" },
   async () => {
     const { folder, program } = await setUp();
     const names = ["n1", "n2", "n3"];

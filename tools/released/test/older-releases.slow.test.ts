@@ -88,7 +88,7 @@ for (const release of OLDER.slice(-fixtureSize(1, OLDER.length))) {
   );
 }
 
-describe("with three releases in one cluster", async () => {
+describe("with three releases in one cluster", { tags: "deep" }, async () => {
   const missingCommit = (await whyAbsent(LAST_OLDER)) ?? (await whyAbsent(PREVIOUS_RELEASE));
 
   test.skipIf(missingCommit !== undefined)(

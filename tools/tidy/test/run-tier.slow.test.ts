@@ -66,9 +66,9 @@ test.for([
   "with TEST_SEEDS=%s, a tier with a failing deep test ends with %s",
   async ([factor, counts]) => {
     const config = `process.env.TEST_SEEDS = "${factor}";
-    const { tags } = (await import("${import.meta.resolve("../../toolchain/test-options.ts")}")).TEST_OPTIONS;
-    export default { test: { name: "fast", globals: true, tags } };`;
-    const tests = `${PASSING} test("is large", { tags: "deep" }, () => expect(1).toBe(2));`;
+    const { tags, setupFiles } = (await import("${import.meta.resolve("../../toolchain/test-options.ts")}")).TEST_OPTIONS;
+    export default { test: { name: "fast", globals: true, tags, setupFiles } };`;
+    const tests = `${PASSING} test.skipIf(false)("is large", { tags: "deep" }, () => expect(1).toBe(2));`;
 
     const lines = await run([], { "vitest.config.mjs": config, "a.test.js": tests });
 
