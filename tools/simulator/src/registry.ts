@@ -2,7 +2,6 @@ import { type Scenario } from "./scenario.ts";
 import { acrossScenario } from "./scenarios/across.ts";
 import { backupScenario } from "./scenarios/backup.ts";
 import { clusterScenario } from "./scenarios/cluster.ts";
-import { envScenario } from "./scenarios/env.ts";
 import { failoverScenario } from "./scenarios/failover.ts";
 import { modelScenarios } from "./scenarios/model.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
@@ -19,7 +18,6 @@ import { verifyScenario } from "./scenarios/verify.ts";
 
 /** Every scenario there is. A new one is a file in `scenarios` and a line here. */
 export const scenarios: readonly Scenario[] = [
-  envScenario,
   storageScenario,
   transactionsScenario,
   ...modelScenarios,

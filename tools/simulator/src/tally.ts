@@ -102,7 +102,7 @@ export class Tally {
   }
 }
 
-function addCounts(target: Map<string, number>, counts: Counts): void {
+export function addCounts(target: Map<string, number>, counts: Counts): void {
   for (const [name, count] of counts) target.set(name, (target.get(name) ?? 0) + count);
 }
 

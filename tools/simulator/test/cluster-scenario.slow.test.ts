@@ -15,6 +15,7 @@ test("history and trace are ones that others can judge", { timeout: TIMEOUT_MS }
 
   expect([...names]).toEqual(expect.arrayContaining(["BecomeLeader", "Replicate", "Commit"]));
   validateHistory(parseHistory(history!.join("\n")));
+  expect(history!.length).toBeGreaterThan(100);
 });
 
 test("a rolling restart leaves no client in doubt", { timeout: TIMEOUT_MS }, async () => {

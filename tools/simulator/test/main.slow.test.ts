@@ -21,7 +21,7 @@ function summaryOf(output: string): Summary {
 }
 
 test("two processes count what one counts", async () => {
-  const given = ["--scenario", "env", "--seed", "7", "--seeds", "2", "--json"];
+  const given = ["--scenario", "raft", "--seed", "1", "--seeds", "2", "--json"];
 
   let output = "";
   const print = (text: string): void => void (output += text);
@@ -36,7 +36,7 @@ test("two processes count what one counts", async () => {
 test("files are written where the caller is", async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvs-sim-main-"));
   try {
-    await sim(["--scenario", "env", "--seed", "5", "--history", "history.jsonl"], folder);
+    await sim(["--scenario", "raft", "--seed", "1", "--history", "history.jsonl"], folder);
 
     const first = readFileSync(join(folder, "history.jsonl"), "utf8").split("\n")[0]!;
     expect(JSON.parse(first)).toMatchObject({ index: 0, type: "invoke", f: "read" });
@@ -46,11 +46,11 @@ test("files are written where the caller is", async () => {
 });
 
 test("a caught mutant ends with exit code 1, and the replay command names it", async () => {
-  const given = ["--scenario", "env", "--seed", "1", "--seeds", "3"];
-  const mutant = sim([...given, "--mutant", "env.skip-datasync"]);
+  const given = ["--scenario", "raft", "--seed", "1", "--seeds", "3", "--bail"];
+  const mutant = sim([...given, "--mutant", "raft.ack-before-persist"]);
 
   await expect(mutant).rejects.toMatchObject({
     code: 1,
-    stdout: expect.stringMatching(/replay: .* --mutant env.skip-datasync/) as string,
+    stdout: expect.stringMatching(/replay: .* --mutant raft.ack-before-persist/) as string,
   });
 });

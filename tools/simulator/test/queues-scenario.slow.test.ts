@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { PROGRAM_FAULTS } from "../src/scenarios/queues/program-trouble.ts";
 import { queuesScenario } from "../src/scenarios/queues.ts";
-import { runUntil } from "./seed-runs.ts";
+import { runListedSeeds } from "./seed-runs.ts";
 
 const STATES = [
   "lease-lost",
@@ -18,7 +18,11 @@ test(
   "leases, jobs and migrations keep their promises while their processes are killed and frozen",
   { timeout: 600_000 },
   async () => {
-    const counts = await runUntil(queuesScenario, [...STATES, ...PROGRAM_FAULTS, "clock.jump"]);
+    const counts = await runListedSeeds(queuesScenario, [
+      ...STATES,
+      ...PROGRAM_FAULTS,
+      "clock.jump",
+    ]);
 
     expect(counts.get("cluster.fenced-write")).toBeGreaterThan(0);
     expect(counts.get("cluster.job-committed-finished")).toBeGreaterThan(0);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { raftScenario } from "../src/scenarios/raft.ts";
-import { firstRunOf } from "./seed-runs.ts";
+import { firstRunOf, firstSeedOf, record } from "./seed-runs.ts";
 
 test("a seed makes a voter fetch a deposed leader's entry from a witness, without a violation", async () => {
   const { probes, violations } = await firstRunOf(raftScenario);
@@ -14,6 +14,14 @@ test("a healed node may depose the leader when it replaces entries with those of
 
   expect(violations).toEqual([]);
   expect(probes.get("raft.deposed-by-witness-entries")).toBe(1);
+});
+
+test("two seeds give different runs", async () => {
+  const first = await firstRunOf(raftScenario);
+
+  const second = await record(raftScenario, firstSeedOf(raftScenario) + 1);
+
+  expect(second.hash).not.toBe(first.hash);
 });
 
 test("the trace is one that others can judge", async () => {

@@ -1,9 +1,9 @@
 import { test } from "vitest";
 import { serviceScenario } from "../src/scenarios/service.ts";
-import { runUntil } from "./seed-runs.ts";
+import { runListedSeeds } from "./seed-runs.ts";
 
 test("the scenario service reaches each outcome of a command and each change of members, without a violation", async () => {
-  await runUntil(serviceScenario, [
+  await runListedSeeds(serviceScenario, [
     "service.submit-RAFT_TIMEOUT",
     "service.submit-RAFT_UNDECIDED",
     "service.submit-RAFT_RESULT_LOST",

@@ -224,7 +224,7 @@ test("lists and help are no mistakes", async () => {
 });
 
 test.each([
-  ["env", "env.skip-datasync"],
+  ["raft", "raft.ack-before-persist"],
   ["storage", "wal.ignore-epoch"],
   ["cluster", "server.found-alone"],
 ])("%s lists its mutants, with or without a seed, and takes %s", (scenario, mutant) => {

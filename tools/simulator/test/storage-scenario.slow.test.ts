@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { CRASH_IMAGES, CRASH_POINTS, CRASH_POINTS_IN_RECOVERY } from "../src/scenario.ts";
 import { storageScenario } from "../src/scenarios/storage.ts";
-import { runUntil } from "./seed-runs.ts";
+import { runListedSeeds } from "./seed-runs.ts";
 
 const STATES = [
   CRASH_POINTS,
@@ -19,7 +19,7 @@ test(
   "a store lives through random workloads, crashes, faults and damage",
   { timeout: 600_000 },
   async () => {
-    const counts = await runUntil(storageScenario, STATES);
+    const counts = await runListedSeeds(storageScenario, STATES);
 
     const share = counts.get(CRASH_POINTS_IN_RECOVERY)! / counts.get(CRASH_POINTS)!;
     expect(share).toBeGreaterThan(1 / 3);

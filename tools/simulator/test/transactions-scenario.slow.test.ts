@@ -1,7 +1,7 @@
 import { parseHistory, validateHistory } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { transactionsScenario } from "../src/scenarios/transactions.ts";
-import { firstRunOf, runUntil } from "./seed-runs.ts";
+import { firstRunOf, runListedSeeds } from "./seed-runs.ts";
 
 const TIMEOUT_MS = 600_000;
 
@@ -37,7 +37,7 @@ test(
   "transactions at each level show what it allows and nothing else, through crashes and faults",
   { timeout: TIMEOUT_MS },
   async () => {
-    const counts = await runUntil(transactionsScenario, HAS_TO_COME);
+    const counts = await runListedSeeds(transactionsScenario, HAS_TO_COME);
 
     expect([...counts.keys()].filter((name) => name.startsWith("serializable: "))).toEqual([]);
     expect(counts.get("operations replayed by timestamp")).toBeGreaterThan(30_000);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { verifyScenario } from "../src/scenarios/verify.ts";
-import { runUntil } from "./seed-runs.ts";
+import { runListedSeeds } from "./seed-runs.ts";
 
 const EVENTS = [
   "expiry-of-key",
@@ -22,7 +22,7 @@ test(
   async () => {
     const states = EVENTS.map((event) => `verify.${event}.rows`);
 
-    const counts = await runUntil(verifyScenario, [...states, ...verifyScenario.faultKinds]);
+    const counts = await runListedSeeds(verifyScenario, [...states, ...verifyScenario.faultKinds]);
 
     expect(counts.get("verify.repaired")).toBe(counts.get("store.wrong-row"));
     expect(counts.get("verify.wrong-index-found")).toBe(counts.get("store.wrong-entry"));

@@ -9,6 +9,7 @@ import {
 import {
   type DiskCall,
   type DiskVerdict,
+  type FaultPlan,
   NO_FAULTS,
   Simulation,
   type SimHost,
@@ -64,11 +65,20 @@ const ANSWERS_MAX = 24;
 /** A run with so many violations need not go on. */
 const VIOLATIONS_MAX = 5;
 
+/** What a directed run sets, whatever the seed would draw. */
+export interface StorageOverrides {
+  readonly knobs?: Partial<StoreKnobs>;
+  readonly plan?: FaultPlan;
+  /** Whether the special scripts and the crash exploration follow, on other stores. Default: true. */
+  readonly hasSideRuns?: boolean;
+}
+
 /** One seed: a store that lives through many lives, and what is left of it. */
 export class StorageRun {
   readonly #simulation: Simulation;
   readonly #random: Random;
   readonly #hasWindowsRules: boolean;
+  readonly #overrides: StorageOverrides;
   readonly #knobs: StoreKnobs;
   readonly #host: SimHost;
   readonly #model = new StoreModel(MAIN);
@@ -96,10 +106,11 @@ export class StorageRun {
   #loadsExtended = 0;
   #rowsWithLengths = 0;
 
-  constructor(seed: number, options: SeedOptions) {
+  constructor(seed: number, options: SeedOptions, overrides: StorageOverrides = {}) {
     const { onTrace } = options;
     const draws = createRandom(seed).split("storage");
-    this.#knobs = drawStoreKnobs(draws.split("knobs"));
+    this.#overrides = overrides;
+    this.#knobs = { ...drawStoreKnobs(draws.split("knobs")), ...overrides.knobs };
     const { totalBytes, clockOffsetMs } = this.#knobs;
     const overwritingTakesSpace = draws.split("copy-on-write").chance(0.5);
     this.#simulation = new Simulation({
@@ -156,8 +167,10 @@ export class StorageRun {
     this.#checkPartition();
     await this.#damage();
     this.#violations.push(...(await this.#disk.violations()));
-    await this.#runSpecialScripts();
-    await this.#exploreCrashes();
+    if (this.#overrides.hasSideRuns !== false) {
+      await this.#runSpecialScripts();
+      await this.#exploreCrashes();
+    }
     return this.#result();
   }
 
@@ -173,9 +186,11 @@ export class StorageRun {
     }
   }
 
-  #drawPlan(): ReturnType<typeof drawFaultPlan> {
+  #drawPlan(): FaultPlan {
     const random = this.#random.split("plan");
-    const plan = drawFaultPlan(random, { canFailDisks: random.chance(0.5), canCrashAll: false });
+    const plan =
+      this.#overrides.plan ??
+      drawFaultPlan(random, { canFailDisks: random.chance(0.5), canCrashAll: false });
     const { syncFailed = 0, ...drawn } = plan.disk.calls;
     const calls = { ...drawn, inMemory: pick(this.#random.split("in-memory"), [0, 0.5, 0.9]) };
     this.#syncFailed = syncFailed;
@@ -284,7 +299,8 @@ export class StorageRun {
   #crash(): void {
     if (this.#isHealed) return;
     this.#simulation.countFault("process.crash");
-    this.#host.crash(this.#calls.chance(0.3) ? "worst-case" : undefined);
+    const share = this.#calls.nextFloat();
+    this.#host.crash(share < 0.3 ? "worst-case" : share < 0.4 ? "keep-all" : undefined);
     this.#simulation.after(SUPERVISOR_MS, () => {
       if (!this.#host.isAlive) this.#host.restart();
     });
