@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
 import { changesOf, listMutants } from "@kvs/mutants-tool";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
@@ -5,15 +6,17 @@ import { type Scenario } from "./scenario.ts";
 
 /** Which seeds to run, and what to do with them. */
 export interface SimRequest {
-  readonly scenario: Scenario;
+  /** Whether this is `pnpm fuzz`. Otherwise there is exactly one scenario. */
+  readonly isSearch: boolean;
+  readonly scenarios: readonly Scenario[];
   /** The first seed; `undefined`: draw one. */
   readonly seed: number | undefined;
-  /** How many; `undefined`: as many as the time allows. */
+  /** How many of each scenario; `undefined`: as many as the time allows. */
   readonly seeds: number | undefined;
-  /** From one seed to the next; jobs share the seeds between them. */
-  readonly stride: number;
-  /** Begin no seed after this many minutes. */
+  /** Begin no seed after this many minutes. A search also abandons its running seeds then. */
   readonly minutes: number | undefined;
+  /** A seed that takes longer is a violation; `undefined`: no limit. */
+  readonly timeoutSeconds: number | undefined;
   /** The size of the cluster; `undefined`: the scenario's own. */
   readonly nodes: number | undefined;
   readonly jobs: number;
@@ -40,13 +43,24 @@ export class UsageError extends Error {
 
 /** Processes at once: more never help, and each takes a few hundred megabytes. */
 const JOBS_MAX = 256;
+/** Two weeks. A timer of Node.js cannot wait twice as long. */
+const MINUTES_MAX = 20_000;
+/** With their own 100 nodes, a single seed of the scenarios that take `--nodes` would use up their time. */
+const SEARCH_NODES = 5;
+/** Several times as long as the slowest seeds take on a busy machine. */
+const SEARCH_TIMEOUT_SECONDS = 600;
+
+const parseSeed = integerBetween(0, Number.MAX_SAFE_INTEGER);
+const parseSeeds = integerBetween(1, 1_000_000_000);
+const parseNodes = integerBetween(3, 100);
+const parseJobs = integerBetween(1, JOBS_MAX);
 
 interface Options {
-  readonly scenario: string;
+  readonly scenario?: string;
   readonly seed?: number;
   readonly seeds?: number;
-  readonly stride: number;
   readonly minutes?: number;
+  readonly timeout?: number;
   readonly nodes?: number;
   readonly jobs: number;
   readonly twice?: true;
@@ -58,7 +72,7 @@ interface Options {
 }
 
 /**
- * Reads the arguments.
+ * Reads the arguments of `pnpm sim`.
  *
  * @param folder Relative files resolve against this folder.
  * @throws {UsageError} if something is unknown or does not fit, or a list or help was asked for.
@@ -68,8 +82,8 @@ export function parseArguments(
   scenarios: readonly Scenario[],
   folder: string,
 ): SimRequest {
-  const options = parseOptions(given);
-  const scenario = findScenario(options.scenario, scenarios);
+  const options = parseOptions(describeSim(), given);
+  const scenario = findScenario(options.scenario!, scenarios);
   const isOneSeed = (options.seeds ?? 1) === 1 && options.minutes === undefined;
   if (!isOneSeed && (options.history ?? options.trace) !== undefined) {
     throw new UsageError(
@@ -77,24 +91,61 @@ export function parseArguments(
     );
   }
   return {
-    scenario,
+    isSearch: false,
+    scenarios: [scenario],
     seed: options.seed,
     seeds: options.seeds ?? (options.minutes === undefined ? 1 : undefined),
-    stride: options.stride,
     minutes: options.minutes,
-    nodes: checkNodes(options.nodes, scenario),
+    timeoutSeconds: undefined,
+    nodes: checkNodes(options.nodes, [scenario]),
     jobs: options.jobs,
     isTwice: options.twice === true,
     isBailing: options.bail === true,
     isJson: options.json === true,
-    mutant: options.mutant === undefined ? undefined : findMutant(options.mutant, scenario),
+    mutant: options.mutant === undefined ? undefined : findMutant(options.mutant, [scenario]),
     historyPath: options.history === undefined ? undefined : resolve(folder, options.history),
     tracePath: options.trace === undefined ? undefined : resolve(folder, options.trace),
   };
 }
 
-function parseOptions(given: readonly string[]): Options {
-  const command = describeCommand();
+/**
+ * Reads the arguments of `pnpm fuzz`.
+ *
+ * @throws {UsageError} as `parseArguments`.
+ */
+export function parseSearchArguments(
+  given: readonly string[],
+  known: readonly Scenario[],
+): SimRequest {
+  const options = parseOptions(describeFuzz(), given);
+  const names = options.scenario?.split(",");
+  const scenarios = names ? [...new Set(names)].map((name) => findScenario(name, known)) : known;
+  const mutant = options.mutant === undefined ? undefined : findMutant(options.mutant, scenarios);
+  if ((options.minutes ?? options.seeds) === undefined) {
+    throw new UsageError(
+      "error: --minutes or --seeds must be given, as in: pnpm fuzz --minutes 10",
+    );
+  }
+  return {
+    isSearch: true,
+    scenarios,
+    seed: options.seed,
+    seeds: options.seeds,
+    minutes: options.minutes,
+    timeoutSeconds: options.timeout,
+    nodes: checkNodes(options.nodes, scenarios) ?? SEARCH_NODES,
+    jobs: options.jobs,
+    isTwice: false,
+    isBailing: options.bail === true,
+    isJson: false,
+    mutant,
+    historyPath: undefined,
+    tracePath: undefined,
+  };
+}
+
+function parseOptions(command: Command, given: readonly string[]): Options {
+  command.showSuggestionAfterError().allowExcessArguments(false).exitOverride();
   const output: string[] = [];
   const write = (text: string): void => {
     output.push(text);
@@ -109,29 +160,49 @@ function parseOptions(given: readonly string[]): Options {
   return command.opts<Options & Record<string, unknown>>();
 }
 
-function describeCommand(): Command {
-  const seed = integerBetween(0, Number.MAX_SAFE_INTEGER);
-  const count = integerBetween(1, 1_000_000_000);
+function describeSim(): Command {
   return new Command("pnpm sim")
     .requiredOption("--scenario <name>", 'what to simulate; "list" names all')
-    .option("--seed <number>", "the first seed; default: drawn, and printed", seed)
-    .option("--seeds <count>", "how many seeds, one after the other; default: 1", count)
+    .option("--seed <number>", "the first seed; default: drawn, and printed", parseSeed)
+    .option("--seeds <count>", "how many seeds, one after the other; default: 1", parseSeeds)
     .option("--minutes <minutes>", "begin no seed after this time", parseMinutes)
-    .option("--nodes <count>", "the size of the cluster, where it is free", integerBetween(3, 100))
-    .option("--jobs <count>", "share the seeds between processes", integerBetween(1, JOBS_MAX), 1)
-    .option("--stride <number>", "from one seed to the next", count, 1)
+    .option("--nodes <count>", "the size of the cluster, where it is free", parseNodes)
+    .option("--jobs <count>", "share the seeds between processes", parseJobs, 1)
     .option("--twice", "run each seed twice and compare the trace hashes")
-    .option("--bail", "stop each job at its first seed with a violation")
+    .option("--bail", "begin no seed after the first violation")
     .option(
       "--mutant <name>",
       'put a deliberate bug into the sources; "list" names those of the scenario',
     )
     .option("--json", "end with one line of JSON")
     .option("--history <file>", "write the history of operations (one seed)")
-    .option("--trace <file>", "write the trace of events (one seed)")
-    .showSuggestionAfterError()
-    .allowExcessArguments(false)
-    .exitOverride();
+    .option("--trace <file>", "write the trace of events (one seed)");
+}
+
+function describeFuzz(): Command {
+  const jobs = Math.min(availableParallelism(), JOBS_MAX);
+  return new Command("pnpm fuzz")
+    .description(
+      "Searches for new bugs: runs new seeds of all scenarios, with equal time for each.",
+    )
+    .option("--minutes <minutes>", "how long to search", parseMinutes)
+    .option("--scenario <names>", 'only these, separated by commas; "list" names all')
+    .option("--jobs <count>", "how many processes run seeds", parseJobs, jobs)
+    .option("--seed <number>", "the first seed; default: drawn, and printed", parseSeed)
+    .option("--seeds <count>", "at most so many seeds of each scenario", parseSeeds)
+    .option(
+      "--nodes <count>",
+      `the size of the cluster, where it is free; default: ${SEARCH_NODES}`,
+      parseNodes,
+    )
+    .option(
+      "--timeout <seconds>",
+      "report a seed that takes longer as a hang",
+      integerBetween(1, MINUTES_MAX * 60),
+      SEARCH_TIMEOUT_SECONDS,
+    )
+    .option("--bail", "begin no seed after the first violation")
+    .option("--mutant <name>", 'put a deliberate bug into the sources; "list" names some');
 }
 
 function findScenario(name: string, scenarios: readonly Scenario[]): Scenario {
@@ -142,34 +213,34 @@ function findScenario(name: string, scenarios: readonly Scenario[]): Scenario {
   throw new UsageError(`error: there is no scenario "${name}". Known:\n${lines.join("\n")}`);
 }
 
-function checkNodes(nodes: number | undefined, scenario: Scenario): number | undefined {
-  if (nodes === undefined || scenario.hasNodes === true) return nodes;
-  throw new UsageError(`error: scenario "${scenario.name}" takes no --nodes`);
+function checkNodes(nodes: number | undefined, scenarios: readonly Scenario[]): number | undefined {
+  if (nodes === undefined || scenarios.some(({ hasNodes }) => hasNodes === true)) return nodes;
+  const names = scenarios.map(({ name }) => name).join();
+  throw new UsageError(`error: --scenario ${names} takes no --nodes`);
 }
 
-function findMutant(name: string, scenario: Scenario): string {
+function findMutant(name: string, scenarios: readonly Scenario[]): string {
   const all = listMutants();
   if (all.has(name)) return name;
-  const pinned = [...all.values()].filter(({ seeds }) => seeds?.[scenario.name] !== undefined);
-  const lines = [...pinned, ...changesOf(scenario.unpinnedMutants ?? [])].map(
-    ({ id }) => `  ${id}`,
-  );
-  if (name === "list") throw new UsageError(lines.join("\n"), 0);
-  throw new UsageError(
-    `error: scenario "${scenario.name}" has no mutant "${name}". Known:\n${lines.join("\n")}`,
-  );
+  const mutants = scenarios.flatMap((scenario) => [
+    ...[...all.values()].filter(({ seeds }) => seeds?.[scenario.name] !== undefined),
+    ...changesOf(scenario.unpinnedMutants ?? []),
+  ]);
+  const lines = [...new Set(mutants.map(({ id }) => `  ${id}`))].join("\n");
+  if (name === "list") throw new UsageError(lines, 0);
+  throw new UsageError(`error: there is no mutant "${name}". Known:\n${lines}`);
 }
 
 function integerBetween(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (/^\d+$/.test(text) && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`It is an integer from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`It must be an integer from ${least} to ${most}.`);
   };
 }
 
 function parseMinutes(text: string): number {
   const value = Number(text);
-  if (text.trim() !== "" && Number.isFinite(value) && value > 0) return value;
-  throw new InvalidArgumentError("It is a positive number.");
+  if (text.trim() !== "" && value > 0 && value <= MINUTES_MAX) return value;
+  throw new InvalidArgumentError(`It must be a positive number, at most ${MINUTES_MAX}.`);
 }

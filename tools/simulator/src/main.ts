@@ -1,17 +1,16 @@
 import { resolve } from "node:path";
-import { runJobs } from "./jobs.ts";
+import { parseArguments } from "./command-line.ts";
+import { JOB_PROGRAM } from "./jobs.ts";
 import { scenarios } from "./registry.ts";
 import { simulate } from "./simulate.ts";
 
 process.exitCode = await simulate(
-  process.argv.slice(2),
-  scenarios,
+  () => parseArguments(process.argv.slice(2), scenarios, callersFolder()),
   {
-    folder: callersFolder(),
     print: (text) => process.stdout.write(text),
     warn: (text) => process.stderr.write(text),
+    jobProgram: JOB_PROGRAM,
   },
-  runJobs,
 );
 
 /** A script of the package manager runs in the workspace's root; files are meant from the caller's. */

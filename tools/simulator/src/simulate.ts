@@ -1,8 +1,8 @@
 import { randomInt } from "node:crypto";
-import { writeFileSync } from "node:fs";
 import { activeChanges } from "@kvs/mutants-tool";
-import { type SimRequest, UsageError, parseArguments } from "./command-line.ts";
-import { type RunJobs } from "./jobs.ts";
+import { type SimRequest, UsageError } from "./command-line.ts";
+import { type Job, JobProcess } from "./jobs.ts";
+import { type SeedTask, runSeed } from "./run-seed.ts";
 import {
   CRASH_IMAGES,
   CRASH_POINTS,
@@ -10,173 +10,205 @@ import {
   type Scenario,
   type SeedResult,
 } from "./scenario.ts";
+import { Schedule, type Turn } from "./schedule.ts";
 import { type Summary, Tally } from "./tally.ts";
 
-/** Where the command writes, and where it was called. */
-export interface SimConsole {
-  readonly folder: string;
+/** What surrounds a command. */
+export interface SimContext {
   print(text: string): void;
   warn(text: string): void;
+  /** The program of a job's process. It calls `serveSeeds` with the scenarios of the request. */
+  readonly jobProgram: string;
+  /** Ends the command early. Its running seeds are abandoned, and it prints its summary. */
+  readonly stop?: AbortSignal;
 }
 
 /** Random first seeds stay below this, so that they are short enough to be read to a colleague. */
 const DRAWN_SEED_MAX = 2 ** 32;
 /** A seed is a complete run of at most this long, else nobody can run many. */
 const SEED_MAX_MS = 10_000;
+/** The failed seeds of a scenario that a search repeats in its summary. */
+const SUMMARIZED_SEEDS_MAX = 5;
 
 /**
- * The whole command.
+ * The commands `pnpm sim` and `pnpm fuzz`.
  *
- * @param runJobs Runs a request in several processes; used for `--jobs` above 1.
+ * @param parse Reads the arguments of the command.
  * @returns The exit code: 0 if all seeds were well, 1 if any was not, 2 for a mistake in the call.
  */
-export async function simulate(
-  given: readonly string[],
-  scenarios: readonly Scenario[],
-  console: SimConsole,
-  runJobs: RunJobs,
-): Promise<number> {
+export async function simulate(parse: () => SimRequest, context: SimContext): Promise<number> {
   try {
-    const request = parseArguments(given, scenarios, console.folder);
+    const request = parse();
     const firstSeed = request.seed ?? randomInt(DRAWN_SEED_MAX);
-    console.print(`${titleOf(request, firstSeed)}\n`);
-    const startMs = performance.now();
-    const tally = new Tally(request.scenario.faultKinds);
-    if (request.jobs > 1 || needsChangedSources(request)) {
-      const summaries = await runJobs(request, firstSeed, (line) => console.print(`${line}\n`));
-      for (const summary of summaries) tally.addSummary(summary);
-    } else {
-      await new SeedRunner(request, firstSeed, console, tally).run();
-    }
-    const summary = tally.summary((performance.now() - startMs) / 1000);
-    console.print(request.isJson ? `${JSON.stringify(summary)}\n` : textOf(summary));
-    return summary.violations === 0 ? 0 : 1;
+    context.print(`${titleOf(request, firstSeed)}\n`);
+    const runner = new SeedRunner(request, firstSeed, context);
+    await runner.run();
+    context.print(runner.describe());
+    return runner.hasFailed ? 1 : 0;
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    if (error.exitCode === 0) console.print(`${error.message}\n`);
-    else console.warn(`${error.message}\n`);
+    if (error.exitCode === 0) context.print(`${error.message}\n`);
+    else context.warn(`${error.message}\n`);
     return error.exitCode;
   }
 }
 
-/** Whether a process of its own has to load the sources with a bug in them. */
-function needsChangedSources({ mutant }: SimRequest): boolean {
-  return mutant !== undefined && !activeChanges().some(({ id }) => id === mutant);
-}
-
-/** Runs the seeds of one process, one after the other. */
+/** Gives the seeds of a request to its jobs, and counts and reports their results. */
 class SeedRunner {
   readonly #request: SimRequest;
-  readonly #firstSeed: number;
-  readonly #console: SimConsole;
-  readonly #tally: Tally;
+  readonly #context: SimContext;
+  readonly #schedule: Schedule;
+  readonly #tallies: ReadonlyMap<Scenario, Tally>;
+  readonly #startMs = performance.now();
+  #hasFailed = false;
+  #isOver = false;
 
-  constructor(request: SimRequest, firstSeed: number, console: SimConsole, tally: Tally) {
+  constructor(request: SimRequest, firstSeed: number, context: SimContext) {
+    const { scenarios, seeds = Infinity } = request;
     this.#request = request;
-    this.#firstSeed = firstSeed;
-    this.#console = console;
-    this.#tally = tally;
+    this.#context = context;
+    this.#schedule = new Schedule(scenarios, firstSeed, seeds);
+    this.#tallies = new Map(scenarios.map((each) => [each, new Tally(each.faultKinds)]));
+  }
+
+  get hasFailed(): boolean {
+    return this.#hasFailed;
   }
 
   async run(): Promise<void> {
-    const { seeds = Infinity, minutes = Infinity, stride, isBailing } = this.#request;
-    const endMs = performance.now() + minutes * 60_000;
-    for (let index = 0; index < seeds && performance.now() < endMs; index++) {
-      const result = await this.#runSeed(this.#firstSeed + index * stride);
-      if (isBailing && result.violations.length > 0) return;
-    }
-  }
-
-  async #runSeed(seed: number): Promise<SeedResult> {
-    const startMs = performance.now();
-    const first = await this.#runOnce(seed);
-    const elapsedMs = performance.now() - startMs;
-    if (elapsedMs > SEED_MAX_MS) {
-      this.#console.warn(`seed ${seed} took ${Math.round(elapsedMs / 1000)} s\n`);
-    }
-    const result = this.#request.isTwice ? compare(first, await this.#runOnce(seed)) : first;
-    this.#tally.addSeed(seed, result);
-    this.#report(seed, result);
-    return result;
-  }
-
-  async #runOnce(seed: number): Promise<SeedResult> {
-    const { scenario, nodes, historyPath, tracePath } = this.#request;
-    const trace: string[] = [];
-    const onTrace = (event: object): void => void trace.push(JSON.stringify(event));
+    const { scenarios, seeds = Infinity, minutes, isSearch } = this.#request;
+    const length = Math.min(this.#request.jobs, seeds * scenarios.length);
+    const jobs = Array.from({ length }, () => this.#createJob());
+    const { promise: stopped, resolve: stop } = Promise.withResolvers<void>();
+    // A search ends on time. A simulation lets its last seeds finish.
+    const timer =
+      isSearch && minutes !== undefined ? setTimeout(stop, minutes * 60_000) : undefined;
+    this.#context.stop?.addEventListener("abort", () => stop());
     try {
-      const run = scenario.run(seed, {
-        nodes,
-        wantsHistory: historyPath !== undefined,
-        onTrace: tracePath === undefined ? undefined : onTrace,
-      });
-      return await endOf(run);
-    } catch (error) {
-      return brokenResult(error);
+      await Promise.race([Promise.all(jobs.map((job) => this.#feed(job))), stopped]);
     } finally {
-      if (tracePath !== undefined) writeLines(tracePath, trace);
+      this.#isOver = true;
+      clearTimeout(timer);
+      await Promise.all(jobs.map((job) => job.close()));
     }
   }
 
-  #report(seed: number, result: SeedResult): void {
-    const { historyPath } = this.#request;
-    if (historyPath !== undefined) writeLines(historyPath, result.history ?? []);
-    if (result.violations.length === 0) return;
-    for (const violation of result.violations) {
-      this.#console.print(`VIOLATION seed ${seed}: ${violation}\n`);
-    }
-    this.#console.print(`replay: ${replayCommand(this.#request, seed)}\n`);
+  /** The closing lines of the command. */
+  describe(): string {
+    const wallSeconds = (performance.now() - this.#startMs) / 1000;
+    if (this.#request.isSearch) return this.#describeSearch(wallSeconds);
+    const summary = this.#tallies.get(this.#request.scenarios[0]!)!.summary(wallSeconds);
+    return this.#request.isJson ? `${JSON.stringify(summary)}\n` : textOf(summary);
   }
+
+  /** A single job runs in this process, where a debugger can reach it, unless it needs its own. */
+  #createJob(): Job {
+    const { scenarios, jobs, isSearch, mutant, timeoutSeconds } = this.#request;
+    const needsMutant = mutant !== undefined && !activeChanges().some(({ id }) => id === mutant);
+    if (jobs > 1 || isSearch || needsMutant) {
+      const program = this.#context.jobProgram;
+      return new JobProcess({ program, mutant: needsMutant ? mutant : undefined, timeoutSeconds });
+    }
+    return {
+      prepare: () => Promise.resolve(),
+      run: (task) => runSeed(scenarios, task),
+      close: () => Promise.resolve(),
+    };
+  }
+
+  /** Runs one seed after the other in a job. */
+  async #feed(job: Job): Promise<void> {
+    while (this.#wantsSeed()) {
+      await job.prepare();
+      const turn = this.#wantsSeed() ? this.#schedule.start(performance.now()) : undefined;
+      if (turn === undefined) return;
+      const task = taskOf(this.#request, turn);
+      const result = await job.run(task);
+      if (this.#isOver) return;
+      this.#schedule.finish(turn, performance.now());
+      this.#report(turn, task, result);
+    }
+  }
+
+  #wantsSeed(): boolean {
+    const { minutes = Infinity, isBailing } = this.#request;
+    if (this.#isOver || this.#schedule.isExhausted || (isBailing && this.#hasFailed)) return false;
+    return performance.now() - this.#startMs < minutes * 60_000;
+  }
+
+  #report({ scenario, seed, startMs }: Turn, task: SeedTask, result: SeedResult): void {
+    const { isSearch, isTwice, mutant } = this.#request;
+    const elapsedMs = (performance.now() - startMs) / (isTwice ? 2 : 1);
+    if (elapsedMs > SEED_MAX_MS && !isSearch) {
+      this.#context.warn(`seed ${seed} took ${Math.round(elapsedMs / 1000)} s\n`);
+    }
+    this.#tallies.get(scenario)!.addSeed(seed, result);
+    if (result.violations.length === 0) return;
+    this.#hasFailed = true;
+    const name = isSearch ? `seed ${seed} of ${scenario.name}` : `seed ${seed}`;
+    for (const violation of result.violations) {
+      this.#context.print(`VIOLATION ${name}: ${violation}\n`);
+    }
+    this.#context.print(`replay: ${replayCommand(task, mutant)}\n`);
+  }
+
+  /** A line for each scenario, one for each seed that was abandoned, and the totals. */
+  #describeSearch(wallSeconds: number): string {
+    const nowMs = performance.now();
+    const lines = [`${"scenario".padEnd(14)}  seeds  seconds  failed`];
+    let seeds = 0;
+    let failed = 0;
+    for (const [scenario, tally] of this.#tallies) {
+      const seconds = Math.round(this.#schedule.usedMs(scenario, nowMs) / 1000);
+      const some = tally.summary(wallSeconds).failedSeeds.slice(0, SUMMARIZED_SEEDS_MAX);
+      lines.push(
+        scenario.name.padEnd(14) +
+          String(tally.seeds).padStart(7) +
+          String(seconds).padStart(9) +
+          String(tally.failures).padStart(8) +
+          (some.length === 0 ? "" : `  ${some.join(", ")}`) +
+          (some.length < tally.failures ? ", …" : ""),
+      );
+      seeds += tally.seeds;
+      failed += tally.failures;
+    }
+    for (const { scenario, seed, startMs } of this.#schedule.running) {
+      const seconds = Math.round((nowMs - startMs) / 1000);
+      lines.push(`seed ${seed} of ${scenario.name} was stopped unfinished after ${seconds} s`);
+    }
+    lines.push(
+      `${seeds} ${plural("seed", seeds)} in ${Math.round(wallSeconds)} s, ${failed} failed`,
+    );
+    return `${lines.join("\n")}\n`;
+  }
+}
+
+function taskOf(request: SimRequest, { scenario, seed }: Turn): SeedTask {
+  const { isTwice, historyPath, tracePath } = request;
+  const nodes = scenario.hasNodes === true ? request.nodes : undefined;
+  return { scenario: scenario.name, seed, nodes, isTwice, historyPath, tracePath };
 }
 
 /** The command that runs one seed again, with what matters for its outcome. */
-function replayCommand(request: SimRequest, seed: number): string {
-  const mutant = request.mutant === undefined ? "" : ` --mutant ${request.mutant}`;
-  const twice = request.isTwice ? " --twice" : "";
-  const nodes = request.nodes === undefined ? "" : ` --nodes ${request.nodes}`;
-  return `pnpm sim --scenario ${request.scenario.name} --seed ${seed}${nodes}${mutant}${twice}`;
-}
-
-function compare(first: SeedResult, second: SeedResult): SeedResult {
-  if (first.hash === second.hash) return first;
-  const violation = `the same seed gave two traces: hash ${first.hash}, then ${second.hash}`;
-  return { ...first, violations: [...first.violations, violation] };
-}
-
-/** The result of a run, or what was thrown where nobody waits for it, or that it stands still for good. */
-async function endOf(run: Promise<SeedResult>): Promise<SeedResult> {
-  const { promise: broken, reject } = Promise.withResolvers<never>();
-  const stoodStill = (): void => reject(new Error("the run waits for something that never comes"));
-  process.once("uncaughtException", reject);
-  process.once("beforeExit", stoodStill);
-  try {
-    return await Promise.race([run, broken]);
-  } finally {
-    process.off("uncaughtException", reject);
-    process.off("beforeExit", stoodStill);
-  }
-}
-
-/** A run that threw is a violation, whatever it threw: the simulated world never fails by itself. */
-function brokenResult(error: unknown): SeedResult {
-  const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-  const nothing = new Map<string, number>();
-  return {
-    violations: [`the run threw ${text}`],
-    simulatedSeconds: 0,
-    operations: 0,
-    faults: nothing,
-    probes: nothing,
-    buggifySites: nothing,
-    hash: "0".repeat(16),
-  };
+function replayCommand(task: SeedTask, mutant: string | undefined): string {
+  return [
+    `pnpm sim --scenario ${task.scenario} --seed ${task.seed}`,
+    ...(task.nodes === undefined ? [] : [`--nodes ${task.nodes}`]),
+    ...(mutant === undefined ? [] : [`--mutant ${mutant}`]),
+    ...(task.isTwice ? ["--twice"] : []),
+  ].join(" ");
 }
 
 function titleOf(request: SimRequest, firstSeed: number): string {
-  const { scenario, seeds, minutes, mutant, jobs } = request;
-  const count = seeds === undefined ? "as many seeds as fit" : `${seeds} ${plural("seed", seeds)}`;
+  const { scenarios, seeds, minutes, mutant, jobs } = request;
+  const isOne = scenarios.length === 1;
+  const subject = isOne ? `scenario ${scenarios[0]!.name}` : `${scenarios.length} scenarios`;
+  const count =
+    seeds === undefined
+      ? "as many seeds as fit"
+      : `${seeds} ${plural("seed", seeds)}${isOne ? "" : " each"}`;
   return [
-    `scenario ${scenario.name}, first seed ${firstSeed}, ${count}`,
+    `${subject}, first seed ${firstSeed}, ${count}`,
     ...(minutes === undefined ? [] : [`at most ${minutes} min`]),
     ...(jobs === 1 ? [] : [`${jobs} processes`]),
     ...(mutant === undefined ? [] : [`mutant ${mutant}`]),
@@ -224,8 +256,4 @@ function countsText(title: string, counts: Readonly<Record<string, number>>): st
 
 function plural(word: string, count: number): string {
   return count === 1 ? word : `${word}s`;
-}
-
-function writeLines(path: string, lines: readonly string[]): void {
-  writeFileSync(path, lines.map((line) => `${line}\n`).join(""));
 }

@@ -3,7 +3,7 @@ import { type Counts, type SeedResult } from "./scenario.ts";
 /** Failing seeds that are remembered by number; the rest is only counted. */
 const FAILED_SEEDS_MAX = 100;
 
-/** The closing line of `--json`, and what jobs hand to the process that started them. */
+/** The closing line of `--json`. */
 export interface Summary {
   readonly seeds: number;
   readonly violations: number;
@@ -30,6 +30,7 @@ export class Tally {
   readonly #figures = new Map<string, readonly number[]>();
   readonly #failedSeeds: number[] = [];
   #seeds = 0;
+  #failures = 0;
   #violations = 0;
   #simulatedSeconds = 0;
   #operations = 0;
@@ -44,6 +45,11 @@ export class Tally {
     return this.#seeds;
   }
 
+  /** How many seeds had a violation. */
+  get failures(): number {
+    return this.#failures;
+  }
+
   addSeed(seed: number, result: SeedResult): void {
     this.#seeds++;
     this.#violations += result.violations.length;
@@ -55,20 +61,6 @@ export class Tally {
     addCounts(this.#buggifySites, result.buggifySites);
     this.#addFigures(result.figures ?? []);
     if (result.violations.length > 0) this.#remember(seed);
-  }
-
-  /** Adds what another process counted. */
-  addSummary(summary: Summary): void {
-    this.#seeds += summary.seeds;
-    this.#violations += summary.violations;
-    this.#simulatedSeconds += summary.simulatedSeconds;
-    this.#operations += summary.operations;
-    this.#hash ^= BigInt(`0x${summary.hash}`);
-    addCounts(this.#faults, new Map(Object.entries(summary.faults)));
-    addCounts(this.#probes, new Map(Object.entries(summary.probes)));
-    addCounts(this.#buggifySites, new Map(Object.entries(summary.buggifySites)));
-    this.#addFigures(Object.entries(summary.figures ?? {}));
-    for (const seed of summary.failedSeeds) this.#remember(seed);
   }
 
   summary(wallSeconds: number): Summary {
@@ -98,6 +90,7 @@ export class Tally {
   }
 
   #remember(seed: number): void {
+    this.#failures++;
     if (this.#failedSeeds.length < FAILED_SEEDS_MAX) this.#failedSeeds.push(seed);
   }
 }

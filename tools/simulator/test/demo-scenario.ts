@@ -39,3 +39,30 @@ export const demoScenario: Scenario = {
     };
   },
 };
+
+/** How each of the first seeds of `brokenScenario` fails to give a result. */
+const BREAKAGES: ReadonlyMap<number, () => void> = new Map<number, () => void>([
+  [1, () => void Promise.reject(new Error("nobody waits for this"))],
+  [2, () => undefined],
+  [3, () => process.exit(13)],
+  [4, () => void process.kill(process.pid, "SIGKILL")],
+  [100, () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)],
+]);
+
+/**
+ * Seed 1 throws in the background, seed 2 stands still, seeds 3 and 4 end the process, and seed 100
+ * blocks it for ever. It must run in a process of its own.
+ */
+const brokenScenario: Scenario = {
+  ...demoScenario,
+  name: "broken",
+  hasNodes: true,
+  run: (seed, options) => {
+    const breakage = BREAKAGES.get(seed);
+    if (breakage === undefined) return demoScenario.run(seed, options);
+    breakage();
+    return new Promise(() => undefined);
+  },
+};
+
+export const DEMO_SCENARIOS: readonly Scenario[] = [demoScenario, brokenScenario];

@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { runJobs } from "../src/jobs.ts";
+import { parseArguments } from "../src/command-line.ts";
+import { JOB_PROGRAM } from "../src/jobs.ts";
 import { scenarios } from "../src/registry.ts";
 import { simulate } from "../src/simulate.ts";
 import { type Summary } from "../src/tally.ts";
@@ -25,7 +26,8 @@ test("two processes count what one counts", async () => {
 
   let output = "";
   const print = (text: string): void => void (output += text);
-  await simulate(given, scenarios, { folder: tmpdir(), print, warn: print }, runJobs);
+  const context = { print, warn: print, jobProgram: JOB_PROGRAM };
+  await simulate(() => parseArguments(given, scenarios, tmpdir()), context);
   const alone = summaryOf(output);
   const shared = summaryOf(await sim([...given, "--jobs", "2"]));
 

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { parseArguments } from "../src/command-line.ts";
-import { argumentsOf } from "../src/jobs.ts";
 import { scenarios } from "../src/registry.ts";
 import { Tally } from "../src/tally.ts";
 import { demoScenario } from "./demo-scenario.ts";
@@ -20,21 +19,20 @@ test.each(SIZED)(
   },
 );
 
-test("the number of nodes reaches each job, and is refused where the seed draws it", () => {
+test("the number of nodes reaches the request, and is refused where the seed draws it", () => {
   const parse = (name: string) =>
     parseArguments(["--scenario", name, "--nodes", "7"], scenarios, ".");
 
-  expect(argumentsOf(parse("nodes"), 1, 0)?.join(" ")).toContain("--nodes 7");
+  expect(parse("nodes").nodes).toBe(7);
   expect(() => parse("cluster")).toThrow("takes no --nodes");
 });
 
-test("figures of several seeds and jobs come together in ascending order", async () => {
+test("figures of several seeds come together in ascending order", async () => {
   const result = await demoScenario.run(1, {});
-  const [job, all] = [new Tally([]), new Tally([])];
-  job.addSeed(1, { ...result, figures: new Map([["wait.ms", [30, 4]]]) });
-  all.addSeed(2, { ...result, figures: new Map([["wait.ms", [10]]]) });
+  const all = new Tally([]);
 
-  all.addSummary(job.summary(0));
+  all.addSeed(1, { ...result, figures: new Map([["wait.ms", [30, 4]]]) });
+  all.addSeed(2, { ...result, figures: new Map([["wait.ms", [10]]]) });
 
   expect(all.summary(0).figures).toEqual({ "wait.ms": [4, 10, 30] });
 });

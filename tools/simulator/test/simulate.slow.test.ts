@@ -1,56 +1,10 @@
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { argumentsOf } from "../src/jobs.ts";
 import { parseArguments } from "../src/command-line.ts";
 import { scenarios } from "../src/registry.ts";
-import { simulate } from "../src/simulate.ts";
-import { type Summary } from "../src/tally.ts";
-import { demoScenario } from "./demo-scenario.ts";
-
-interface Outcome {
-  readonly exitCode: number;
-  readonly output: string;
-  readonly warnings: string;
-  /** The last line, as JSON. */
-  readonly summary: () => Summary;
-}
-
-async function sim(...given: string[]): Promise<Outcome> {
-  let output = "";
-  let warnings = "";
-  const exitCode = await simulate(
-    given,
-    [demoScenario],
-    {
-      folder: tmpdir(),
-      print: (text) => {
-        output += text;
-      },
-      warn: (text) => {
-        warnings += text;
-      },
-    },
-    async (request, firstSeed, printLine) => {
-      // Jobs without processes: each is a call of the same command.
-      const summaries: Summary[] = [];
-      for (let job = 0; job < request.jobs; job++) {
-        const job_ = argumentsOf(request, firstSeed, job);
-        if (job_ === undefined) continue;
-        const outcome = await sim(...job_);
-        for (const line of outcome.output.split("\n")) {
-          if (line.startsWith("VIOLATION")) printLine(line);
-        }
-        summaries.push(outcome.summary());
-      }
-      return summaries;
-    },
-  );
-  const summary = (): Summary => JSON.parse(output.trimEnd().split("\n").at(-1)!) as Summary;
-  return { exitCode, output, warnings, summary };
-}
+import { sim } from "./demo-command.ts";
 
 const demo = ["--scenario", "demo"];
 
@@ -104,17 +58,15 @@ test("a run that throws is a violation", async () => {
   expect(output).toContain("the world ended");
 });
 
-test("a run that throws in the background, or stands still, is a violation with its seed", () => {
-  const program = join(import.meta.dirname, "broken-runs.ts");
-  const { status, stdout } = spawnSync(process.execPath, [program], { encoding: "utf8" });
+test("a run that throws in the background, or stands still, is a violation with its seed", async () => {
+  const given = ["--scenario", "broken", "--seed", "0", "--seeds", "3", "--jobs", "2", "--json"];
 
-  expect(stdout).toContain("VIOLATION seed 1: the run threw Error: nobody waits for this");
-  expect(stdout).toContain("VIOLATION seed 2: the run threw Error: the run waits for something");
-  expect(JSON.parse(stdout.trimEnd().split("\n").at(-1)!)).toMatchObject({
-    seeds: 3,
-    violations: 2,
-  });
-  expect(status).toBe(1);
+  const { exitCode, output, summary } = await sim(...given);
+
+  expect(output).toContain("VIOLATION seed 1: the run threw Error: nobody waits for this");
+  expect(output).toContain("VIOLATION seed 2: the run threw Error: the run waits for something");
+  expect(summary()).toMatchObject({ seeds: 3, violations: 2 });
+  expect(exitCode).toBe(1);
 });
 
 test("without a seed one is drawn, printed, and can be repeated", async () => {
@@ -181,26 +133,15 @@ test("jobs share the seeds and add up to the same", async () => {
   ]);
 });
 
-test("more jobs than seeds leave jobs out", () => {
-  const request = parseArguments([...demo, "--seeds", "2", "--jobs", "3"], [demoScenario], "/");
+test("more jobs than seeds run each seed once", async () => {
+  const { summary } = await sim(...demo, "--seed", "10", "--seeds", "2", "--jobs", "3", "--json");
 
-  expect(argumentsOf(request, 10, 1)).toEqual([
-    "--scenario",
-    "demo",
-    "--seed",
-    "11",
-    "--stride",
-    "3",
-    "--json",
-    "--seeds",
-    "1",
-  ]);
-  expect(argumentsOf(request, 10, 2)).toBeUndefined();
+  expect(summary()).toMatchObject({ seeds: 2, hash: "0000000000010001" }); // of 10 and 11, folded
 });
 
 test.each([
   [["--scenario", "demmo"], "a scenario for tests"],
-  [[...demo, "--mutant", "broken"], 'has no mutant "broken"'],
+  [[...demo, "--mutant", "broken"], 'there is no mutant "broken"'],
   [[...demo, "--seed", "-1"], "integer from 0"],
   [[...demo, "--seed", "1e3"], "integer from 0"],
   [[...demo, "--seeds", "0"], "integer from 1"],
