@@ -20,6 +20,7 @@ const COMMANDS = {
   slow: ["tools/tidy/src/verify.ts", "slow"],
   deep: ["tools/tidy/src/verify.ts", "deep"],
   coverage: ["tools/tidy/src/verify.ts", "coverage"],
+  fuzz: ["tools/simulator/src/fuzz.ts"],
   rigs: ["node_modules/vitest/vitest.mjs", "run", "--config", "tools/toolchain/rigs.config.ts"],
 };
 
