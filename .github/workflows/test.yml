@@ -52,7 +52,7 @@ jobs:
       - run: npm test
       - run: npm run test:slow
 
-  # Ten times the seeds, and the larger fixtures of the sweeps: docs/testing.md.
+  # Ten times the seeds, most of them new, and the larger fixtures of the sweeps: docs/testing.md.
   deep:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
@@ -66,3 +66,16 @@ jobs:
           node-version-file: .node-version
           package-manager-cache: false
       - run: npm run test:deep
+
+  # New seeds for every scenario of the simulator: docs/testing.md.
+  fuzz:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 140
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version-file: .node-version
+          package-manager-cache: false
+      - run: npm run fuzz -- --minutes 120
