@@ -1,4 +1,7 @@
-/** Scales the repetitions of randomized tests by `TEST_SEEDS`. */
+/**
+ * Scales the repetitions of randomized tests by `TEST_SEEDS`, and takes the additional seeds from
+ * `TEST_FIRST_SEED`. The deep tier sets both. Without them, every run tries the same seeds.
+ */
 
 /** How many times as many seeds as usual are tried. */
 const SEEDS_FACTOR = process.env["TEST_SEEDS"] ?? "1";
@@ -7,11 +10,32 @@ if (!/^[1-9]\d*$/.test(SEEDS_FACTOR)) {
   throw new Error(`TEST_SEEDS is "${SEEDS_FACTOR}": give a whole number from 1`);
 }
 
+const GIVEN_FIRST_SEED = process.env["TEST_FIRST_SEED"];
+// Tests multiply seeds, and fast-check takes 32 bits.
+if (GIVEN_FIRST_SEED !== undefined && !/^\d{1,9}$/.test(GIVEN_FIRST_SEED)) {
+  throw new Error(
+    `TEST_FIRST_SEED must be a whole number of at most 9 digits, but got "${GIVEN_FIRST_SEED}"`,
+  );
+}
+
+/** The first of the seeds that change with each deep run. */
+export const FIRST_SEED: number | undefined =
+  GIVEN_FIRST_SEED === undefined ? undefined : Number(GIVEN_FIRST_SEED);
+
 /**
- * The seeds of a test that repeats one experiment: 1 to `count`, the same on every commit. In the deep run,
- * `TEST_SEEDS=10` makes them ten times as many.
+ * The seeds of a test that repeats one experiment. They begin with 1 to `count`, the same on every
+ * commit. The deep run adds nine times as many, which count up from `FIRST_SEED`.
  */
 export function seeds(count: number): number[] {
+  const first = FIRST_SEED ?? count + 1;
+  return fixedSeeds(count).map((seed) => (seed <= count ? seed : first + seed - count - 1));
+}
+
+/**
+ * The seeds 1 to `repeats(count)`, in every run. They are for a test that uses its seed as a size
+ * or a delay, or that expects each seed to reach a state which some seeds miss.
+ */
+export function fixedSeeds(count: number): number[] {
   return Array.from({ length: repeats(count) }, (_, at) => at + 1);
 }
 

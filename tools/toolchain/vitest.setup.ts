@@ -2,10 +2,10 @@
 import { configureGlobal } from "fast-check";
 import { afterAll, beforeEach, expect } from "vitest";
 import { hasProc, readProcessStat } from "./process-stat.ts";
-import { repeats } from "./seeds.ts";
+import { FIRST_SEED, repeats } from "./seeds.ts";
 
-// Property tests have a fixed seed, so that every run tries the same values. The deep run has another seed and more runs.
-configureGlobal({ seed: repeats(1), numRuns: repeats(100) });
+// Property tests have a fixed seed, so that every run tries the same values. The deep run has a new seed and more runs.
+configureGlobal({ seed: FIRST_SEED ?? repeats(1), numRuns: repeats(100) });
 
 // `toEqual` walks through arrays of bytes element by element, several times. It is left to say where they differ.
 expect.addEqualityTesters([

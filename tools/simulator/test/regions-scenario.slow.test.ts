@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { seeds } from "../../toolchain/seeds.ts";
+import { fixedSeeds } from "../../toolchain/seeds.ts";
 import { REGION_FAULT } from "../src/scenarios/regions/region-cuts.ts";
 import { runRegions } from "../src/scenarios/regions/regions-run.ts";
 
@@ -8,7 +8,7 @@ const TIMEOUT = { timeout: 600_000 };
 const CUTS_ONLY = { plan: NO_FAULTS, diskBytes: undefined, canRoll: false, safetyMs: 6000 };
 
 test("relays feed their regions through every fault", TIMEOUT, async () => {
-  for (const seed of seeds(1)) {
+  for (const seed of fixedSeeds(1)) {
     const knobs = { layout: "relayed", cluster: { safetyMs: 4000 } } as const;
 
     const { violations, probes } = await runRegions(seed, {}, knobs);

@@ -1,6 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { seeds } from "../../toolchain/seeds.ts";
+import { fixedSeeds } from "../../toolchain/seeds.ts";
 import { type Switch } from "../src/scenarios/standby/standby-knobs.ts";
 import { StandbyRun } from "../src/scenarios/standby/standby-run.ts";
 
@@ -29,7 +29,7 @@ test(
       switches: [PLANNED, PLANNED],
       blowProbability: 0.1,
     };
-    for (const seed of seeds(1)) {
+    for (const seed of fixedSeeds(1)) {
       const { violations, probes, faults } = await new StandbyRun(seed, {}, knobs).run();
 
       expect(violations).toEqual([]);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../toolchain/seeds.ts";
+import { fixedSeeds } from "../../toolchain/seeds.ts";
 import {
   type FaultName,
   type FaultReport,
@@ -54,7 +54,7 @@ test(
   },
 );
 
-test.each(seeds(1))(
+test.each(fixedSeeds(1))(
   "the same in fifty larger operations, for the calls of seed %i",
   { timeout: TIMEOUT_MS },
   async (seed) => {

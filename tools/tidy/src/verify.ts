@@ -2,8 +2,12 @@
  * `node verify.ts TIER [VITEST ARGUMENTS…]` is behind `npm test`, `npm run test:slow`,
  * `npm run test:deep` and `pnpm coverage`. With arguments, it leaves out the static checks.
  */
+import { randomInt } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { type Tier, runTier } from "./run-tier.ts";
+
+/** The range of the deep tier's first seed: above the fixed seeds, and within what seeds.ts accepts. */
+const FIRST_SEEDS = { min: 1_000_000, max: 1_000_000_000 };
 
 const TIERS: Readonly<Record<string, Tier>> = {
   fast: {
@@ -23,6 +27,8 @@ const TIERS: Readonly<Record<string, Tier>> = {
       BUNDLE_DIR: inRoot("dist"),
       RELEASE_DIR: inRoot("release"),
       TEST_SEEDS: process.env["TEST_SEEDS"] ?? "10",
+      TEST_FIRST_SEED:
+        process.env["TEST_FIRST_SEED"] ?? String(randomInt(FIRST_SEEDS.min, FIRST_SEEDS.max)),
     },
   },
   coverage: {
@@ -50,6 +56,10 @@ if (tier === undefined) {
   throw new Error(`the tier must be one of ${Object.keys(TIERS).join(", ")}, but got "${name}"`);
 }
 const builds = tier.stages.flat().filter((script) => BUILDS.has(script));
+const { TEST_SEEDS: factor, TEST_FIRST_SEED: firstSeed } = tier.variables;
+if (firstSeed !== undefined) {
+  console.log(`To repeat this run's seeds, set TEST_SEEDS=${factor} TEST_FIRST_SEED=${firstSeed}`);
+}
 
 const stop = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {

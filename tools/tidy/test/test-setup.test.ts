@@ -1,9 +1,11 @@
 import { integer, readConfigureGlobal, sample } from "fast-check";
 import { expect, test } from "vitest";
-import { repeats } from "../../toolchain/seeds.ts";
+import { FIRST_SEED, repeats } from "../../toolchain/seeds.ts";
 
-test("property tests draw the same values in every run", () => {
-  expect(readConfigureGlobal()).toMatchObject({ seed: repeats(1), numRuns: repeats(100) });
+test("property tests draw the same values in every run with the same first seed", () => {
+  const seed = FIRST_SEED ?? repeats(1);
+
+  expect(readConfigureGlobal()).toMatchObject({ seed, numRuns: repeats(100) });
   expect(sample(integer())).toEqual(sample(integer()));
 });
 

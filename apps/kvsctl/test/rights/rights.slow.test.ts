@@ -14,7 +14,7 @@ import {
   parseApiKey,
 } from "@kvs/protocol/internal";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixedSeeds } from "../../../../tools/toolchain/seeds.ts";
 import {
   GUARDED,
   type Login,
@@ -186,7 +186,7 @@ function cellsOf(protocol: keyof Callers): Cell[] {
       .map((credential) => ({ credential, revocation })),
   );
   return rows.flatMap(({ credential, revocation }, at) => {
-    const turns = seeds(1).slice(0, granting.length);
+    const turns = fixedSeeds(1).slice(0, granting.length);
     const isFull = credential === "password" && revocation === "the loss of a user's role";
     const own = isFull ? scopes : turns.map((turn) => granting[(at + turn + 1) % granting.length]!);
     return own.map((scope) => ({ protocol, credential, revocation, scope }));

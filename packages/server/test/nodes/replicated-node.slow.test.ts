@@ -1,6 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixedSeeds } from "../../../../tools/toolchain/seeds.ts";
 import { withNodes } from "../replication/cluster-world.ts";
 
 test("what the leader answered is read on every node at once", async () => {
@@ -87,7 +87,7 @@ test("after the leader's death another one has all that was answered", async () 
 });
 
 test("after a power cut of all nodes everything that was answered is there", async () => {
-  for (const seed of seeds(1)) {
+  for (const seed of fixedSeeds(1)) {
     await withNodes({ seed }, async ({ app, leader, crash, restart, sleep }) => {
       const answered: number[] = [];
       const database = await app(await leader());

@@ -2,7 +2,7 @@ import { newestFormat } from "@kvs/codec/internal";
 import { KvsError, noTestHooks } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict, type SimHost } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixedSeeds } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 import { grow, join, roleOf } from "./growth.ts";
 
@@ -80,7 +80,7 @@ test("a format that is on stays on, and an older program opens no node's data an
 });
 
 test("whatever a crash breaks off, a format is on only where every node's data say so", async () => {
-  for (const seed of seeds(7)) {
+  for (const seed of fixedSeeds(7)) {
     const newer = new Set(["n1", "n2", "n3"]);
     await withNodes({ newer, seed }, async (world) => {
       const { node, leader, crash, restart, sleep } = world;

@@ -1,6 +1,6 @@
 import { createRandom, readFullyAt, writeFullyAt } from "@kvs/env/internal";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixedSeeds, seeds } from "../../../../tools/toolchain/seeds.ts";
 
 import { type DiskFaultPlan } from "../../src/disk/disk-faults.ts";
 import { SimStorage } from "../../src/disk/sim-storage.ts";
@@ -49,7 +49,7 @@ test("a read fills its buffer late", async () => {
 test("where time passes, a write may capture its first part before the rest", async () => {
   const plan: DiskFaultPlan = { latencyMinMicros: 1000 };
   const seen = new Set<string>();
-  for (const seed of seeds(40)) {
+  for (const seed of fixedSeeds(40)) {
     const storage = new SimStorage({ random: createRandom(1) });
     const context = new ManualContext(plan);
     for (let drawn = 0; drawn < seed; drawn++) context.random.nextUint32();

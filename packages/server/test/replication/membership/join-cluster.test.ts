@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../../../tools/toolchain/seeds.ts";
+import { fixedSeeds } from "../../../../../tools/toolchain/seeds.ts";
 import { withNodes } from "../cluster-world.ts";
 import { Writer, codeOf, grow, join, roleOf } from "../growth.ts";
 
@@ -76,7 +76,7 @@ test("a node that nobody reaches where it said gets no data, and no vote", async
 });
 
 test("a joiner may die at any moment: started again it goes on as the same node", async () => {
-  for (const seed of seeds(3)) {
+  for (const seed of fixedSeeds(3)) {
     await withNodes({ names: ["n1"], spares: ["n2"], seed }, async (world) => {
       const { node, crash, sleep, until, restart, simulation } = world;
       await new Writer(world).write(20);

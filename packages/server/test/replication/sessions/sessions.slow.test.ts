@@ -2,7 +2,7 @@ import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { type HostedDatabase, type NumberedWrite, hostedExecutor } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../../tools/toolchain/seeds.ts";
+import { fixedSeeds } from "../../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, withNodes } from "../cluster-world.ts";
 
 const NAMES = ["n1", "n2", "n3"];
@@ -151,7 +151,7 @@ test("sessions travel with the snapshot of the state", async () => {
 
 test("after a power cut of all nodes they know what was done before their logs were cut", async () => {
   const raft = { snapshotEntries: 50, keptEntries: 10 };
-  for (const seed of seeds(1)) {
+  for (const seed of fixedSeeds(1)) {
     await withNodes({ raft, seed }, async (world) => {
       const { app, leader, crash, restart, node } = world;
       const database = await app(await leader());
