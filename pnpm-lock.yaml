@@ -2102,6 +2102,9 @@ importers:
       '@kvs/mutants-tool':
         specifier: workspace:*
         version: link:../mutants
+      '@kvs/oracle-tool':
+        specifier: workspace:*
+        version: link:../oracle
       '@kvs/pager':
         specifier: workspace:*
         version: link:../../packages/pager
