@@ -19,7 +19,7 @@ import { type Call, type Scenario } from "./scenario.ts";
 type Draw = (random: Random, calls: number) => Scenario;
 
 /** The kinds of scenarios, which take turns, with the calls of a whole one. */
-const KINDS: Readonly<Record<Exclude<Kind, "faults">, readonly [Draw, number]>> = {
+const KINDS: Readonly<Record<DrawnKind, readonly [Draw, number]>> = {
   scans: [drawScans, 250],
   indexes: [drawIndexedReads, 250],
   writes: [drawWrites, 100],
@@ -41,6 +41,9 @@ export type Kind =
   | "order"
   | "series";
 
+/** The kinds whose scenarios are generated, and not fixed. */
+export type DrawnKind = Exclude<Kind, "faults">;
+
 export const KIND_NAMES: readonly string[] = ["faults", ...Object.keys(KINDS)];
 
 export function kindOf(number: number): Kind {
@@ -61,7 +64,7 @@ export function drawScenario(seed: number, number: number, share = 1): Scenario 
 }
 
 /** A scenario of about so many calls. */
-export function drawOfKind(kind: Exclude<Kind, "faults">, random: Random, calls: number): Scenario {
+export function drawOfKind(kind: DrawnKind, random: Random, calls: number): Scenario {
   return KINDS[kind][0](random, calls);
 }
 

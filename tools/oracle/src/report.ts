@@ -53,14 +53,14 @@ export function describeCase(
   return [kind, ...lines].join("\n  ").replaceAll(/(.{1,4}?)\1{40,}/g, "$1$1…");
 }
 
-function showCall({ method, filter, operand, operations, options = {} }: Call): string {
+export function showCall({ method, filter, operand, operations, options = {} }: Call): string {
   const given = [filter, operand, Object.keys(options).length > 0 ? options : undefined].filter(
     (each) => each !== undefined,
   );
   return `${method}(${[...(operations ?? []).map(showCall), ...given.map(show)].join(", ")})`;
 }
 
-function showAnswer({ value, errors = [], after }: Answer): string {
+export function showAnswer({ value, errors = [], after }: Answer): string {
   return [
     ...(value === undefined ? [] : [show(value)]),
     ...errors.map(

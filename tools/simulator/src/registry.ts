@@ -10,6 +10,7 @@ import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
 import { serviceScenario } from "./scenarios/service.ts";
 import { sharedScenario } from "./scenarios/shared-folder.ts";
+import { shortcutsScenario } from "./scenarios/shortcuts.ts";
 import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
 import { trafficScenario } from "./scenarios/traffic.ts";
@@ -21,6 +22,7 @@ export const scenarios: readonly Scenario[] = [
   storageScenario,
   transactionsScenario,
   ...modelScenarios,
+  shortcutsScenario,
   raftScenario,
   serviceScenario,
   clusterScenario,
