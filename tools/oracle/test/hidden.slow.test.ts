@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { FORMS } from "../src/hidden/draw-rules.ts";
 import { runHidden } from "../src/hidden/run.ts";
 
-const SHORT = { seed: 1, cases: FORMS.length, callsOfCase: 40 };
+const SHORT = { seed: 1, cases: FORMS.length, callsOfCase: fixtureSize(12, 40) };
 
 test.each([
   { isEmbedded: true, hasShortcuts: true },
