@@ -1,13 +1,21 @@
 import { NO_FAULTS, parseHistory, validateHistory } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { repeats } from "../../toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../toolchain/seeds.ts";
+import { type ClusterOverrides } from "../src/scenarios/cluster/cluster-knobs.ts";
 import { ClusterRun } from "../src/scenarios/cluster/cluster-run.ts";
 import { MISSING_DISK_FAULT } from "../src/scenarios/cluster/missing-disk.ts";
 import { ROLLING_FAULT } from "../src/scenarios/cluster/rolling-restart.ts";
 import { clusterScenario } from "../src/scenarios/cluster.ts";
-import { firstRunOf } from "./seed-runs.ts";
+import { type SeededRun, firstRunOf, runListedSeeds } from "./seed-runs.ts";
 
 const TIMEOUT_MS = 600_000;
+
+function directed(name: string, overrides: ClusterOverrides): SeededRun {
+  return {
+    name: `cluster, ${name}`,
+    run: (seed, options) => new ClusterRun(seed, options, overrides).run(),
+  };
+}
 
 test("history and trace are ones that others can judge", { timeout: TIMEOUT_MS }, async () => {
   const { trace, history } = await firstRunOf(clusterScenario);
@@ -54,10 +62,7 @@ test(
     const busy = { hasHotTransactions: true, thinkMs: 20, timeoutMs: 10_000, safetyMs: 5000 };
     const overrides = { ...calm, ...plain, ...busy, nodes: ["n1", "n2", "n3"] };
 
-    const { violations, probes } = await new ClusterRun(3, {}, overrides).run();
-
-    expect(violations).toEqual([]);
-    expect(probes.get("txn.chain-broken")).toBeGreaterThan(0);
+    await runListedSeeds(directed("broken chain", overrides), ["txn.chain-broken"]);
   },
 );
 
@@ -71,13 +76,13 @@ test(
       hasFieldLists: true,
       hasIndexes: false,
       thinkMs: 5,
-      safetyMs: 2000,
+      safetyMs: fixtureSize(500, 2000),
     };
 
-    // With this seed, a transaction reads a field while a write of it is proposed.
+    // In the longer run of this seed, a transaction reads a field while a write of it is proposed.
     const { violations, probes } = await new ClusterRun(8, {}, overrides).run();
 
     expect(violations).toEqual([]);
-    expect(probes.get("cluster.field-appended")).toBeGreaterThan(50);
+    expect(probes.get("cluster.field-appended")).toBeGreaterThan(fixtureSize(12, 50));
   },
 );

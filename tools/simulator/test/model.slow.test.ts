@@ -1,16 +1,16 @@
 import { NO_FAULTS } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { seeds } from "../../toolchain/seeds.ts";
+import { repeats, seeds } from "../../toolchain/seeds.ts";
 import { type SeedResult } from "../src/scenario.ts";
+import { DocumentsRun } from "../src/scenarios/documents/documents-run.ts";
 import { COLLECTION_KINDS } from "../src/scenarios/model/collection-kinds.ts";
 import { CORE_FEATURES, FEATURES } from "../src/scenarios/model/features.ts";
 import { type FocusName } from "../src/scenarios/model/focuses.ts";
-import { isClusterSeed, modelScenarios, runModelCluster } from "../src/scenarios/model.ts";
-import { firstRunOf, firstSeedOf } from "./seed-runs.ts";
+import { isClusterSeed, runModelCluster } from "../src/scenarios/model.ts";
+import { type SeededRun, runListedSeeds } from "./seed-runs.ts";
 
 const TIMEOUT_MS = 3_600_000;
-/** Runs go on for at most so many further seeds until they have reached every state. */
-const FURTHER_SEEDS = 20;
+const IS_DEEP = repeats(1) > 1;
 
 /** Every kind of collection, write, read and step of the model's tables. */
 const EVERYTHING = [
@@ -46,7 +46,7 @@ function everywhere(...reads: string[]): string[] {
 /** What shows that the races beside the model of documents got somewhere. */
 const RACED = ["cluster.seats-raced", "cluster.index-ready"];
 
-/** For each scenario: its runs, and the states that they must reach together, beside those that each run requires. */
+/** For each scenario: a tenth of its runs in the deep tier, and the states that its listed seeds must reach together. */
 const EMBEDDED: readonly (readonly [string, FocusName, number, readonly string[]])[] = [
   ["all features together", "model", 6, EVERYTHING],
   [
@@ -83,25 +83,35 @@ function expectNoViolation({ violations }: SeedResult, replay: string): void {
   if (violations.length > 0) expect.fail(`${violations.join("\n")}\nreplay: ${replay}`);
 }
 
+/** The embedded runs of a scenario. Their probes have the names that the tables use. */
+function embeddedRunOf(focus: FocusName): SeededRun {
+  return {
+    name: `${focus}, embedded`,
+    run: async (seed, options) => {
+      const result = await new DocumentsRun(seed, options, focus).run();
+      const probes = [...result.probes].map(
+        ([name, count]) => [name.replace("cluster.model.", ""), count] as const,
+      );
+      return { ...result, probes: new Map(probes) };
+    },
+  };
+}
+
 test.for(EMBEDDED)(
   "%s equal the model in an embedded database that crashes",
   { timeout: TIMEOUT_MS },
   async ([, focus, count, states]) => {
-    const missing = new Set(states);
-    const { length } = seeds(count);
-    const scenario = modelScenarios.find(({ name }) => name === focus)!;
+    const run = embeddedRunOf(focus);
 
-    for (let seed = 1, runs = 0; runs < length + (missing.size > 0 ? FURTHER_SEEDS : 0); seed++) {
-      if (isClusterSeed(focus, seed)) continue;
-      const result = await (seed === firstSeedOf(scenario)
-        ? firstRunOf(scenario)
-        : scenario.run(seed, {}));
-      runs++;
-      expectNoViolation(result, `pnpm sim --scenario ${focus} --seed ${seed}`);
-      for (const probe of result.probes.keys()) missing.delete(probe.replace("cluster.model.", ""));
+    await runListedSeeds(run, states);
+
+    // The slow tier runs only the listed seeds.
+    for (const seed of IS_DEEP ? seeds(count) : []) {
+      const replay = isClusterSeed(focus, seed)
+        ? `this test, seed ${seed}`
+        : `pnpm sim --scenario ${focus} --seed ${seed}`;
+      expectNoViolation(await run.run(seed, {}), replay);
     }
-
-    expect([...missing]).toEqual([]);
   },
 );
 

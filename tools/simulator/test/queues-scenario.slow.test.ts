@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { test } from "vitest";
 import { PROGRAM_FAULTS } from "../src/scenarios/queues/program-trouble.ts";
 import { queuesScenario } from "../src/scenarios/queues.ts";
 import { runListedSeeds } from "./seed-runs.ts";
@@ -12,19 +12,14 @@ const STATES = [
   "job-unknown-finished",
   "job-unknown-absent",
   "walk-resumed",
+  "fenced-write",
+  "job-committed-finished",
 ].map((state) => `cluster.${state}`);
 
 test(
   "leases, jobs and migrations keep their promises while their processes are killed and frozen",
   { timeout: 600_000 },
   async () => {
-    const counts = await runListedSeeds(queuesScenario, [
-      ...STATES,
-      ...PROGRAM_FAULTS,
-      "clock.jump",
-    ]);
-
-    expect(counts.get("cluster.fenced-write")).toBeGreaterThan(0);
-    expect(counts.get("cluster.job-committed-finished")).toBeGreaterThan(0);
+    await runListedSeeds(queuesScenario, [...STATES, ...PROGRAM_FAULTS, "clock.jump"]);
   },
 );

@@ -1,18 +1,22 @@
-import { describe, expect, test } from "vitest";
-import { seeds } from "../../toolchain/seeds.ts";
+/** Replays one seed of each scenario. registry.deep.test.ts replays many, and those of every focus. */
+import { expect, test } from "vitest";
 import { scenarios } from "../src/registry.ts";
+import { FOCUSES } from "../src/scenarios/model/focuses.ts";
 import { firstRunOf, firstSeedOf, record } from "./seed-runs.ts";
+import { SHORT_STORAGE } from "./storage-runs.ts";
 
-describe.each(scenarios)("the scenario $name", { timeout: 600_000 }, (scenario) => {
-  const firstSeed = firstSeedOf(scenario);
+/** The scenario `model` has the features of its other focuses, which model.slow.test.ts runs once. */
+const RUNS = scenarios
+  .filter(({ name }) => name === "model" || !Object.hasOwn(FOCUSES, name))
+  .map((scenario) => (scenario.name === "storage" ? SHORT_STORAGE : scenario));
 
-  test.each(seeds(1).map((number) => firstSeed + number - 1))(
-    "finds no violation with seed %i, and gives the same run twice",
-    async (seed) => {
-      const first = await (seed === firstSeed ? firstRunOf(scenario) : record(scenario, seed));
+test.each(RUNS)(
+  "the scenario $name finds no violation, and gives the same run twice",
+  { timeout: 600_000 },
+  async (run) => {
+    const first = await firstRunOf(run);
 
-      expect(first.violations).toEqual([]);
-      expect(await record(scenario, seed)).toEqual(first);
-    },
-  );
-});
+    expect(first.violations).toEqual([]);
+    expect(await record(run, firstSeedOf(run))).toEqual(first);
+  },
+);

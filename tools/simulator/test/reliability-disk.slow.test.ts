@@ -2,6 +2,7 @@ import { type Environment, type KvsError, createRandom, isKvsError, sleep } from
 import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { AcknowledgementOracle } from "../src/scenarios/storage/acknowledgement-oracle.ts";
 import { MAIN, ModelledStore } from "../src/scenarios/storage/modelled-store.ts";
 import { recover } from "../src/scenarios/storage/recover.ts";
@@ -78,14 +79,15 @@ test(
   { timeout: 300_000 },
   async () => {
     const syncs = await countSyncs();
+    const stride = fixtureSize(3, 1);
     let failedLives = 0;
-    for (let failing = 0; failing < syncs; failing++) {
+    for (let failing = 0; failing < syncs; failing += stride) {
       const life = await liveWithFailedSync(failing);
       expect(life.violations, `sync ${failing} fails`).toEqual([]);
       expect(life.answeredAfter, `sync ${failing} fails`).toBe(0);
       if (life.hasFailed) failedLives++;
     }
-    expect(failedLives).toBeGreaterThan(syncs / 2);
+    expect(failedLives).toBeGreaterThan(syncs / stride / 2);
   },
 );
 

@@ -11,7 +11,7 @@ import { addCounts } from "../src/tally.ts";
 
 const LIST_FILE = join(import.meta.dirname, "listed-seeds.json");
 /** The files run one at a time, because they all rewrite the same list. */
-const RELIST_COMMAND = "KVS_REWRITE=1 vitest run --project=slow --no-file-parallelism";
+const RELIST_COMMAND = "KVS_REWRITE=1 vitest run --no-file-parallelism";
 /** The search for new seeds gives up after this seed. */
 const SEARCHED_SEEDS_MAX = 300;
 
@@ -75,9 +75,9 @@ function listedSeedsOf({ name }: SeededRun): readonly number[] {
 }
 
 async function countStates(run: SeededRun, seed: number): Promise<Counts> {
-  const { violations, probes, faults } = await (seed === firstSeedOf(run)
-    ? firstRunOf(run)
-    : run.run(seed, {}));
+  // Other tests read the recording of a whole scenario. For other runs, it would only cost time.
+  const isRecorded = "description" in run && seed === firstSeedOf(run);
+  const { violations, probes, faults } = await (isRecorded ? firstRunOf(run) : run.run(seed, {}));
   expect(violations, `seed ${seed} of "${run.name}"`).toEqual([]);
   return sumOf([probes, faults]);
 }

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { type CrashSubject, exploreCrashes } from "../src/scenarios/storage/crash-explorer.ts";
 import { Script, type ScriptStep, deletes, range } from "../src/scenarios/storage/script.ts";
 import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
@@ -15,7 +16,7 @@ test(
       // Each further sector doubles the images. The scenario `storage` tries eight, at drawn calls.
       images: function* (storage) {
         yield storage.worstCase();
-        yield* storage.crashImages({ lastSectors: 3 });
+        yield* storage.crashImages({ lastSectors: fixtureSize(1, 3) });
       },
       crashesRecovery: (_, { recoveries }) => recoveries % 400 === 20,
     });
@@ -23,7 +24,7 @@ test(
     console.log(summaryOf("short script", report));
     expect(report.violations).toEqual([]);
     expect(report.operations).toBe(50);
-    expect(report.images).toBeGreaterThan(3000);
+    expect(report.images).toBeGreaterThan(fixtureSize(1000, 3000));
     expect(report.recoveryCrashes).toBeGreaterThan(100);
   },
 );

@@ -11,6 +11,8 @@ import {
 const TIMEOUT_MS = 1_800_000;
 /** The bytes that are not in use are sampled: one in so many, and more in the deep run. */
 const ZEROS_STRIDE = 607;
+/** The slow tier tries one in so many of the flips, and the deep tier all. */
+const FLIPS_STRIDE = fixtureSize(5, 1);
 
 test(
   "a flipped bit, in any byte of a small store, never makes it answer wrongly",
@@ -18,15 +20,17 @@ test(
   async () => {
     const subject = await makeDamageSubject(fixtureSize(1, 2));
     const { storage, model, store } = subject;
-    const flips = [...everyByteFlipped(subject, Math.ceil(ZEROS_STRIDE / repeats(1)))];
+    const flips = [...everyByteFlipped(subject, Math.ceil(ZEROS_STRIDE / repeats(1)))].filter(
+      (_, at) => at % FLIPS_STRIDE === 0,
+    );
 
     const report = await exploreDamage(storage, model, flips, { store });
 
     console.log(`bit flips: ${JSON.stringify(report)}`);
     expect(report.violations).toEqual([]);
-    expect(report.refused).toBeGreaterThan(1000);
-    expect(report.reported).toBeGreaterThan(1000);
-    expect(report.harmless).toBeGreaterThan(1000);
+    expect(report.refused).toBeGreaterThan(1000 / FLIPS_STRIDE);
+    expect(report.reported).toBeGreaterThan(1000 / FLIPS_STRIDE);
+    expect(report.harmless).toBeGreaterThan(1000 / FLIPS_STRIDE);
   },
 );
 

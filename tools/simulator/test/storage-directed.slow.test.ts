@@ -2,6 +2,7 @@ import { createRandom, sleep } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { type StoreOptions } from "@kvs/txn";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { type CrashSubject, exploreCrashes } from "../src/scenarios/storage/crash-explorer.ts";
 import { exploreFaults } from "../src/scenarios/storage/fault-explorer.ts";
 import { HotCopies } from "../src/scenarios/storage/hot-copies.ts";
@@ -104,14 +105,18 @@ const WIDE: CrashSubject = {
   },
 };
 
+/** The slow tier tries one in so many calls, and the deep tier all. */
+const STRIDE = fixtureSize(3, 1);
+
 const ERRORS = {
   faults: ["error"],
   isLasting: false,
+  isTried: (call: number) => call % STRIDE === 0,
 } as const;
 
 test("a batch that a read error stops half way is taken back at once", async () => {
   const { violations, failedRuns } = await exploreFaults(WIDE, ERRORS);
 
   expect(violations).toEqual([]);
-  expect(failedRuns).toBeGreaterThan(20);
+  expect(failedRuns).toBeGreaterThan(20 / STRIDE);
 });

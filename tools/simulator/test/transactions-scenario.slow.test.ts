@@ -37,10 +37,12 @@ test(
   "transactions at each level show what it allows and nothing else, through crashes and faults",
   { timeout: TIMEOUT_MS },
   async () => {
-    const counts = await runListedSeeds(transactionsScenario, HAS_TO_COME);
+    const counts = await runListedSeeds(transactionsScenario, [
+      ...HAS_TO_COME,
+      ["operations replayed by timestamp", 30_001],
+    ]);
 
     expect([...counts.keys()].filter((name) => name.startsWith("serializable: "))).toEqual([]);
-    expect(counts.get("operations replayed by timestamp")).toBeGreaterThan(30_000);
   },
 );
 

@@ -21,13 +21,17 @@ const DRAWN_IMAGES = 4;
  * that the last sectors allow. Recoveries are crashed, too, until they are half as many as the
  * other crash points, a third of all.
  */
-export function exploreDrawnCrashes(random: Random, hasWindowsRules = false): Promise<CrashReport> {
+export function exploreDrawnCrashes(
+  random: Random,
+  hasWindowsRules = false,
+  recoveriesMax: number = RECOVERIES_MAX,
+): Promise<CrashReport> {
   const knobs = drawStoreKnobs(random.split("knobs"));
   return exploreCrashes(drawScript(random.split("script"), knobs), {
     hasWindowsRules,
     random: random.split("crashes"),
     callsMax: CALLS_MAX,
-    recoveriesMax: RECOVERIES_MAX,
+    recoveriesMax,
     images: (storage, draws) => imagesOf(storage, draws, LAST_SECTORS),
     imagesOfRecovery: (storage, draws) => imagesOf(storage, draws, LAST_SECTORS_IN_RECOVERY),
     recoveryShare: RECOVERY_SHARE,

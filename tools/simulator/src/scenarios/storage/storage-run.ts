@@ -71,6 +71,8 @@ export interface StorageOverrides {
   readonly plan?: FaultPlan;
   /** Whether the special scripts and the crash exploration follow, on other stores. Default: true. */
   readonly hasSideRuns?: boolean;
+  /** How many images the crash exploration recovers. */
+  readonly recoveriesMax?: number;
 }
 
 /** One seed: a store that lives through many lives, and what is left of it. */
@@ -362,7 +364,11 @@ export class StorageRun {
   /** Another store, with a short life, that is crashed at one disk call after the other. */
   async #exploreCrashes(): Promise<void> {
     if (this.#violations.length > 0) return;
-    const report = await exploreDrawnCrashes(this.#random.split("explore"), this.#hasWindowsRules);
+    const report = await exploreDrawnCrashes(
+      this.#random.split("explore"),
+      this.#hasWindowsRules,
+      this.#overrides.recoveriesMax,
+    );
     this.#images.add(report);
     this.#violations.push(...report.violations);
   }
