@@ -18,7 +18,7 @@ export const FORMAT_24 = 24;
 export const FORMAT_25 = 25;
 
 /** The newest format of the previous release. Data that is opened for writing has at least this format. */
-export const BASELINE_FORMAT: number = FORMAT_25;
+export const BASELINE_FORMAT = 25;
 
 /** The newest format that this program knows. */
 export function newestFormat({ furtherFormats = 0 }: TestHooks): number {

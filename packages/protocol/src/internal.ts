@@ -197,7 +197,6 @@ export {
   SCRAM_ITERATIONS_MIN,
   SCRAM_SALT_BYTES,
   SCRAM_SHORT_SALT_BYTES,
-  deriveVerifier,
   ScramClient,
   ScramServer,
   saltPassword,

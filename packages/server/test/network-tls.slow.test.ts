@@ -73,6 +73,8 @@ async function isHeard(world: ClusterWorld, certificate: string, id: number): Pr
   hello.string("KVSRAFT1");
   hello.varint(world.node("n1").status().clusterId);
   hello.varint(id);
+  hello.bytes(new Uint8Array(4)); // no address, origin, receiver or features
+  hello.varBytes(Buffer.from("0.3.0"));
   connection.send(hello.toBytes());
   await world.sleep(300);
   const wasOpen = isOpen;

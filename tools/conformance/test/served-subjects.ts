@@ -80,11 +80,6 @@ export function clusterSubject(...flags: string[]): Subject {
     newStore: async (caseNumber) => {
       if (caseNumber >= KILL_BEFORE && !isLeaderDead) {
         isLeaderDead = true;
-        // A format is raised only while every node answers, and no case before may have needed it.
-        await using database = await cluster.connect("format");
-        await database.collection("things").setSchema({});
-        await database.collection("things").createIndex({ v: "vector" }, { dimensions: 1 });
-        await database.createCollection("points", { timeseries: { timeField: "at" } });
         await cluster.killLeader();
       }
       return { database: `store-${++stores}`, open: (database) => cluster.connect(database) };

@@ -70,8 +70,8 @@ test("a change of leader during an $out leaves the target as it was", () =>
     await fill(cluster, old);
     await cluster.ask(old, { insert: "copy", documents: [{}] });
     const out = { aggregate: "pages", pipeline: [{ $out: "copy" }], cursor: {} };
-    // The first run also waits for the new cluster's data format, so only the second is timed.
-    await cluster.ask(old, { ...out, pipeline: [{ $out: "first" }] });
+    // The first run also creates its target, so only the second is timed.
+    await cluster.ask(old, { ...out, pipeline: [{ $out: "timed" }] });
     const beganMs = cluster.environment.clock.monotonicMs();
     await cluster.ask(old, { ...out, pipeline: [{ $out: "timed" }] });
     const tookMs = cluster.environment.clock.monotonicMs() - beganMs;

@@ -13,6 +13,7 @@ import {
 import { scramVerifier } from "@kvs/protocol/internal";
 import { simulatedCertificate } from "@kvs/sim/internal";
 import { describe, expect, test } from "vitest";
+import { DIRECT_OPTION } from "../../src/base/proxy-headers.ts";
 import { NODE_CALLS } from "../../src/calls/node-calls.ts";
 import { NodeSource } from "../../src/follow/node-source.ts";
 import { forwardedPrincipal } from "../../src/gateway/http-forwarding.ts";
@@ -55,7 +56,8 @@ async function statusOf(
   url: string,
   options: HttpRequestOptions,
 ): Promise<number> {
-  return (await network.request(url, options)).status;
+  const headers = new Map([...(options.headers ?? []), ["connection", DIRECT_OPTION]]);
+  return (await network.request(url, { ...options, headers })).status;
 }
 
 function outcomeOf(call: Promise<unknown>): Promise<unknown> {

@@ -1,3 +1,4 @@
+import { BASELINE_FORMAT } from "@kvs/codec/internal";
 import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 import { ReadReplica } from "../../src/nodes/read-replica.ts";
@@ -172,21 +173,18 @@ test("a replica is refused with a bad token, or the name or address of a node at
   }));
 
 test("a replica of the previous release holds the format back while it runs, and not once it is dead", () => {
-  const older = new Map([
-    ["n1", 1],
-    ["r1", 1],
-  ]);
-  return withReplicas({ ...ALONE, older }, async (world) => {
+  const newer = new Set<string>();
+  return withReplicas({ ...ALONE, newer }, async (world) => {
     await world.start("r1");
     await world.untilListed({ r1: "n1" });
-    older.delete("n1");
+    newer.add("n1");
     world.kill("n1");
     await world.restart("n1");
 
     await world.sleep(30_000);
-    expect(world.node("n1").store.format).toBe(24);
+    expect(world.node("n1").store.format).toBe(BASELINE_FORMAT);
     world.simulation.host("r1").kill();
-    await world.until(() => world.node("n1").store.format === 25);
+    await world.until(() => world.node("n1").store.format === BASELINE_FORMAT + 1);
 
     await expect(world.start("r1")).rejects.toThrow("CLUSTER_VERSION");
   });

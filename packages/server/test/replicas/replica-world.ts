@@ -105,9 +105,9 @@ async function serve(
   world: Environment,
   host: string,
   { region, ...setup }: ReplicaSetup,
-  { tls: tlsOf, older }: ClusterWorldOptions,
+  { tls: tlsOf, newer }: ClusterWorldOptions,
 ): Promise<{ replica: ReadReplica; server: Server }> {
-  const environment = programOf(world, -(older?.get(host) ?? 0));
+  const environment = programOf(world, Number(newer?.has(host) ?? false));
   const tls = tlsOf?.(host, environment);
   const replica = await ReadReplica.open(environment, {
     name: host,

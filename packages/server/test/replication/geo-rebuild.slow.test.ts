@@ -9,8 +9,8 @@ const NAMES = ["n1", "n2", "n3"];
 const MISPLACED = { accuracy: 5, speed: 12, type: "Point", coordinates: [40, 40] };
 const NEAR = { at: { $nearSphere: [40, 40], $maxDistance: 0.001 } };
 
-test("a cluster rebuilds an outdated index once all members are upgraded, and a new leader finishes the build", async () => {
-  const older = new Map([["n3", 1]]);
+test("a cluster rebuilds an outdated index after its upgrade, and a new leader finishes the build", async () => {
+  const older = new Map(NAMES.map((name) => [name, 1]));
   await withNodes({ older }, async (world) => {
     const first = await createOutdatedIndex(world);
     const others = Array.from({ length: 5000 }, (_, n) => ({ _id: n, at: [n / 100, 0] }));
@@ -20,7 +20,10 @@ test("a cluster rebuilds an outdated index once all members are upgraded, and a 
     expect(await statesOn(world, first)).toEqual(["outdated ready"]);
 
     await upgrade(world, older);
-    const leader = await world.leader();
+    // The build begins at once, and would be over before `world.leader` returns.
+    const findLeader = () => NAMES.find((name) => world.node(name).status().role === "leader");
+    while (findLeader() === undefined) await world.sleep(1);
+    const leader = findLeader()!;
     while ((await statesOn(world, leader)).length === 1) await world.sleep(1);
     expect(await statesOn(world, leader)).toEqual(["outdated ready", "building"]);
     world.crash(leader);
@@ -36,7 +39,7 @@ test("a cluster rebuilds an outdated index once all members are upgraded, and a 
 });
 
 test("each leader's health names the document that fails a rebuild, until it is corrected", async () => {
-  const older = new Map([["n3", 1]]);
+  const older = new Map(NAMES.map((name) => [name, 1]));
   await withNodes({ older }, async (world) => {
     const first = await createOutdatedIndex(world);
     const invalid = { _id: "bad", at: { ...MISPLACED, coordinates: [400, 400] } };
@@ -68,13 +71,8 @@ test("each leader's health names the document that fails a rebuild, until it is 
   });
 });
 
-/** Stores an index as a release before format 19 did. @returns The leader, which runs the new release. */
+/** Stores an index as a release before format 19 did. @returns The leader. */
 async function createOutdatedIndex(world: ClusterWorld): Promise<string> {
-  while ((await world.leader()) === "n3") {
-    world.kill("n3");
-    await world.leader("n3");
-    await world.restart("n3");
-  }
   const leader = await world.leader();
   const app = await world.app(leader);
   await app.collection("places").createIndex({ at: "2dsphere" }, { name: "at", hidden: true });
@@ -94,8 +92,8 @@ async function createOutdatedIndex(world: ClusterWorld): Promise<string> {
 
 async function upgrade(world: ClusterWorld, older: Map<string, number>): Promise<void> {
   older.clear();
-  world.kill("n3");
-  await world.restart("n3");
+  for (const name of NAMES) world.kill(name);
+  await Promise.all(NAMES.map((name) => world.restart(name)));
 }
 
 /** The first row of space 2 that mentions the index is the catalog of `places`. */
