@@ -89,8 +89,7 @@ function openTerminal(folder: string): Shells {
   const terminal = new Shells(folder, { hasGroups: true });
   onTestFinished(() => terminal.stop("SIGINT"));
   const system = process.env["PATH"]!.split(delimiter).filter((each) => !each.endsWith(".bin"));
-  // The clone must bring its own Node.js, while a project needs a recent one.
-  const path = folder === ROOT ? system : [dirname(process.execPath), ...system];
+  const path = [dirname(process.execPath), ...system];
   terminal.remember(`export HOME="${homedir()}" PATH="${path.join(delimiter)}"`);
   terminal.remember("export npm_config_audit=false npm_config_update_notifier=false");
   const authorities = process.env["NODE_EXTRA_CA_CERTS"];

@@ -1,5 +1,5 @@
 /**
- * `pnpm sim:determinism`: the same seeds under the pinned Node and under the oldest one that users
+ * `pnpm sim:determinism`: the same seeds under this Node.js and under the oldest one that users
  * may have. Every event of every run must be the same.
  */
 import { execFileSync } from "node:child_process";
