@@ -212,7 +212,9 @@ export class Topology extends ManyFields {
     this.#learnNodes({ ...status, members });
     if (status.role === "leader") {
       this.#ignoredRedirects = 0;
-      return this.#acceptLeader(via, status.term);
+      // A redirect has no term, and may have named a former leader that is now silent.
+      const isConfirmed = this.#termLeader !== undefined && isSame(this.#termLeader, via);
+      return this.#acceptLeader(via, status.term, isConfirmed);
     }
     const leading = members.find(({ name }) => name === status.leaderName);
     const leader = this.#usableAddress(leading?.address ?? "");
@@ -245,11 +247,15 @@ export class Topology extends ManyFields {
     return this.#prefersSeeds && !this.#seeds.some((seed) => isSame(seed, address));
   }
 
-  /** Accepts the leader of a later term, or of the same if none is known. True if it changed. */
-  #acceptLeader(leader: HostAddress, term: number): boolean {
+  /**
+   * Accepts the leader of a later term, or of the same if none is known. True if it changed.
+   *
+   * @param isConfirmed Whether the known leader of the latest term reports that it still leads.
+   */
+  #acceptLeader(leader: HostAddress, term: number, isConfirmed = false): boolean {
     if (term < this.#term) return false;
     const before = this.#leader;
-    const isNews = term > this.#term || before === undefined;
+    const isNews = term > this.#term || before === undefined || isConfirmed;
     this.#term = term;
     if (!isNews) return false;
     this.#termLeader = leader; // also if a redirect has named it already

@@ -91,6 +91,19 @@ test("a leader that a redirect has named deposes the one before once its term is
   expect(topology.isDeposed(at("n2:1"))).toBe(false);
 });
 
+test("the leader's own report corrects a redirect to a former leader", () => {
+  const topology = new Topology([at("n1:1")]);
+  topology.learn(statusOf("n3", "n3", 4), at("n3:1"));
+  topology.follow(at("n1:1"));
+
+  // A follower may be behind the node that redirected, and an alias is no other leader.
+  expect(topology.learn(statusOf("n2", "n3", 4), at("n2:1"))).toBe(false);
+  expect(topology.learn(statusOf("n3", "n3", 4), at("n3:1"))).toBe(true);
+  expect(topology.learn(statusOf("n3", "n3", 4), at("alias:1"))).toBe(false);
+
+  expect(topology.leader?.host).toBe("n3");
+});
+
 test("a client that prefers its URL learns only of nodes that the URL names", () => {
   const topology = new Topology([at("balancer:1"), at("n2:1")], false, true);
 
