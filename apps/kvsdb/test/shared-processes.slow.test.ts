@@ -3,15 +3,20 @@ import { type EventEmitter, once } from "node:events";
 import { cp, mkdtemp, readFile, rm, stat, symlink, unlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
+import { bundled } from "@kvs/server-app/testing";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { open } from "../src/index.ts";
 import type { Report } from "./programs/sharer.ts";
 
 const SHARER = join(import.meta.dirname, "programs", "sharer.ts");
-const KVSDB = new URL("../src/index.ts", import.meta.url).href;
+/** The library for other processes. The built one loads in a fraction of the time. */
+const KVSDB = pathToFileURL(
+  bundled("index.js") ?? join(import.meta.dirname, "../src/index.ts"),
+).href;
 const PATIENT = { timeout: 120_000, interval: 10 };
 
 let root = "";
@@ -35,7 +40,7 @@ class Sharer {
   #state = "starting";
 
   constructor(name: string, kind: "process" | "thread" = "process") {
-    const argv = [folder, name];
+    const argv = [folder, name, KVSDB];
     this.#runner =
       kind === "process"
         ? fork(SHARER, argv, { execArgv: [] })

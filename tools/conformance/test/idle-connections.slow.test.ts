@@ -12,7 +12,7 @@ import { wait } from "../src/walks.ts";
 
 /** The server's default limit. */
 const DEFAULT_MAX = 10_000;
-const CONNECTIONS_MAX = fixtureSize(1000, DEFAULT_MAX);
+const CONNECTIONS_MAX = fixtureSize(3000, DEFAULT_MAX);
 /** Connections that never say hello. They end after 10 s, so on a busy machine they cannot help to fill the server. */
 const MUTE = CONNECTIONS_MAX / 10 - 1;
 /** Sockets beside them that send nothing at all. */
@@ -21,6 +21,8 @@ const BARE = CONNECTIONS_MAX / 20;
 const ACTIVE = 1;
 /** Those that say hello and nothing more, in two processes. */
 const HALF = CONNECTIONS_MAX / 2;
+/** A list has at most as many connections as the default limit, and an administrator may exceed the limit by one. */
+const OMITTED = Math.max(0, CONNECTIONS_MAX + 1 - DEFAULT_MAX);
 /** Connections beyond the limit that are tried. */
 const BEYOND = 50;
 /** What one costs the server: some 25 KB were measured. */
@@ -73,7 +75,7 @@ test.skipIf(missingDescriptors !== undefined)(
     });
 
     const admin = await connect(server.url("default"), { name: "kvsctl" });
-    expect((await admin.operations().connections()).omittedCount).toBe(1);
+    expect((await admin.operations().connections()).omittedCount).toBe(OMITTED);
     await admin.close();
 
     await work.during(second.waitUntilOpen(HALF - ACTIVE));

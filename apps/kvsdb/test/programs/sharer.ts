@@ -3,11 +3,12 @@
  * that was acknowledged.
  */
 import { parentPort } from "node:worker_threads";
-import { open } from "../../src/index.ts";
+import type * as kvsdb from "../../src/index.ts";
 
 export type Report = "open" | "closed" | { readonly done: string };
 
-const [folder, name] = process.argv.slice(2) as [string, string];
+const [folder, name, library] = process.argv.slice(2) as [string, string, string];
+const { open } = (await import(library)) as typeof kvsdb;
 const report = (message: Report): void =>
   void (parentPort?.postMessage(message, []) ?? process.send?.(message));
 const db = await open(folder, { shared: true });
