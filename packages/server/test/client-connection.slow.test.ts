@@ -2,7 +2,7 @@ import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { type Connection, MemoryBudget, RELEASE, createRandom } from "@kvs/env/internal";
 import { RequestCode } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
-import { repeats } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../tools/toolchain/seeds.ts";
 import { type Message, Peer } from "./peer.ts";
 import { type World, countKeys, keyOf, withServer } from "./world.ts";
 
@@ -160,7 +160,7 @@ test("frames with flipped bits are answered, refused, or end their connection; o
       [3, RequestCode.FIND, 1000, "people", encodeDocument({ filter: { a: 1 } }), 10],
     ]);
     const witness = await peer();
-    for (let round = 0; round < repeats(400); round++) {
+    for (let round = 0; round < repeats(fixtureSize(150, 400)); round++) {
       const flipped = frame.slice();
       const bit = random.below(frame.length * 8);
       flipped[bit >> 3]! ^= 1 << (bit & 7);

@@ -2,7 +2,7 @@ import { listDeletions, restoreBackup } from "@kvs/archive/core";
 import { MemoryObjectStore } from "@kvs/archive/testing";
 import { sleep as pause } from "@kvs/env";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { reportBackup } from "../../src/observe/backup-health.ts";
 import { CommandEncoder } from "../../src/replication/command.ts";
 import { type ClusterWorld } from "../replication/cluster-world.ts";
@@ -16,7 +16,7 @@ function baseOf({ node }: ClusterWorld, name: string): number {
   return node(name).raft.core.state.log.baseIndex;
 }
 
-test.each(seeds(3))(
+test.each(seeds(fixtureSize(1, 3)))(
   "drawn moments equal the model through crashes, changes of leader and a faulty target (seed %i)",
   async (seed) => {
     await withBackups({ seed }, async (backups, world) => {
@@ -47,7 +47,7 @@ test.each(seeds(3))(
   },
 );
 
-test.each(seeds(2))(
+test.each(seeds(fixtureSize(1, 2)))(
   "drawn moments equal the model when leaders are cut off, and come back by a snapshot (seed %i)",
   async (seed) => {
     await withBackups({ seed }, async (backups, world) => {
@@ -115,7 +115,7 @@ test("a target that is down for longer than the hold stops no write, and gets a 
     expect(log).toEqual([]);
 
     backups.faults = { isDown: true };
-    await backups.write(200, { bytes: 2000, pauseMs: 50 });
+    await backups.write(fixtureSize(120, 200), { bytes: 2000, pauseMs: 50 });
     const held = NAMES.map((name) => world.node(name).backupStatus()!.heldBytes);
     backups.faults = {};
     await backups.untilArchived();
@@ -515,7 +515,7 @@ test.each([
   "a leader uploads its commits before it hands over, or logs that the target is down: %s",
   async (isDown, lines) => {
     const log: string[] = [];
-    const writer = { uploadIntervalMs: 60_000, segmentBytes: 1 << 20 };
+    const writer = { uploadIntervalMs: fixtureSize(20_000, 60_000), segmentBytes: 1 << 20 };
     await withBackups({ writer, log }, async (backups, { node, leader, sleep }) => {
       await sleep(writer.uploadIntervalMs); // the cluster records its data format after the first upload
       await backups.untilArchived();

@@ -7,6 +7,7 @@ import {
   hostedExecutor,
 } from "@kvs/protocol/internal";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { StoppedCommits } from "../../src/diverged/stopped-commits.ts";
 import { NodeSource } from "../../src/follow/node-source.ts";
 import { type ReplicatedDatabase } from "../../src/replication/replicated-database.ts";
@@ -436,7 +437,7 @@ test("accounts are exported by name and rights, and nothing else of the cluster'
   ]);
 });
 
-test.each([1, 2])(
+test.each([1, 2].slice(0, fixtureSize(1, 2)))(
   "after a power cut, the longest log of encrypted nodes has every acknowledged write (seed %i)",
   async (seed) => {
     const provider: KeyProvider = {

@@ -1,6 +1,7 @@
 import { newestFormat } from "@kvs/codec/internal";
 import { type DiskCall } from "@kvs/sim";
 import { describe, expect, it } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { NodeSource } from "../../src/follow/node-source.ts";
 import { fillUp, giveBack } from "../replication/ballast.ts";
 import { programOf } from "../replication/cluster-world.ts";
@@ -86,7 +87,7 @@ describe("a follower with a break", () => {
   it("survives a power cut in each step of a copy", async () => {
     await withFollowers(ONE, async (world) => {
       await write(world, 20);
-      for (let callsLeft = 1, isDone = false; !isDone; callsLeft++) {
+      for (let callsLeft = 1, isDone = false; !isDone; callsLeft += fixtureSize(3, 1)) {
         const name = `f${callsLeft}`;
         let left = callsLeft;
         let isCopying = false;

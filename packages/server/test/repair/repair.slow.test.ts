@@ -34,7 +34,7 @@ async function rotAndRestart(world: ClusterWorld, name: string): Promise<void> {
 }
 
 describe("a member", () => {
-  test.each(["drop", "add", "alter"] as const)(
+  test.each((["alter", "drop", "add"] as const).slice(0, fixtureSize(1, 3)))(
     "is repaired under writes after the fault %s",
     async (fault) => {
       await withNodes({}, async (world) => {

@@ -199,7 +199,7 @@ async function contentsOf(database: HostedDatabase): Promise<string[]> {
 test.for(
   STEPS.flatMap((step) =>
     subsetsInTurn(PARTIES, STEPS, step, repeats).map((victims) => ({ step, victims })),
-  ),
+  ).filter((_, at) => at % fixtureSize(2, 1) === 0),
 )(
   "a region ends with all data and one relay, although $victims lose power twice while $step",
   async ({ step, victims }) => {

@@ -1,5 +1,6 @@
 import { encodeDocument, encodeKey } from "@kvs/codec";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, type ClusterWorldOptions, withNodes } from "./cluster-world.ts";
 import { Writer, grow } from "./growth.ts";
 
@@ -51,7 +52,7 @@ test("a member of a larger cluster keeps its entries for those who lag", async (
 
 test("a server alone loses no write, at whichever call of its disk the power fails during its stop", async () => {
   const bases = new Set<boolean>();
-  for (let calls = 1; ; calls++) {
+  for (let calls = 1; ; calls += fixtureSize(3, 1)) {
     let left = Infinity;
     let isClosed = false;
     const onDiskCall: ClusterWorldOptions["onDiskCall"] = () =>

@@ -3,6 +3,7 @@ import { openEngine } from "@kvs/query/engine/internal";
 import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store, type StoreOptions, listKeys } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { rotateLogKeys } from "../../src/replication/data-log.ts";
 import { withFollowers } from "../follow/follow-world.ts";
@@ -20,6 +21,8 @@ const encryption = { provider };
 const STORE = { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 16 };
 const CLUSTER = { nodeName: "n1", nodes: [{ name: "n1", host: "n1", port: 5000 }] };
 const CRASH_MODES = ["worst-case", "keep-all", "subset", "torn"] as const;
+/** The distance between the disk calls at which the power fails. */
+const STRIDE = fixtureSize(5, 1);
 const NAMES = ["n1", "n2", "n3"];
 
 /** The nodes read these options at each start. */
@@ -74,14 +77,16 @@ async function serverData(
   return storage;
 }
 
-/** Runs a body, and returns what a power cut would leave at each of its disk calls that may write. */
+/** Runs a body, and returns what a power cut would leave at its disk calls that may write, `STRIDE` apart. */
 async function crashImages(
   storage: SimStorage,
   body: (environment: Environment) => Promise<unknown>,
 ): Promise<SimStorage[]> {
   const images: SimStorage[] = [];
+  let callCount = 0;
   await live(storage, body, ({ operation }) => {
     if (["readAt", "stat", "size", "list", "space"].includes(operation)) return;
+    if (callCount++ % STRIDE !== 0) return;
     const at = images.length;
     images.push(storage.sampleCrashImage(createRandom(at), CRASH_MODES[at % CRASH_MODES.length]));
   });
@@ -114,7 +119,7 @@ test.each(["stop", "kill"] as const)(
     );
 
     expect(filesWithPlainText(storage.worstCase())).toEqual([]);
-    expect(images.length).toBeGreaterThan(100);
+    expect(images.length).toBeGreaterThan(100 / STRIDE);
     for (const image of images) await expectEncryptedServer(image);
   },
 );
@@ -207,7 +212,7 @@ async function restartThroughCrashes(
   const host = world.simulation.host(name);
   for (let crashes = 0; ; crashes++) {
     world.crash(name);
-    Object.assign(cut, { host: name, callsLeft: crashes * 3 });
+    Object.assign(cut, { host: name, callsLeft: crashes * fixtureSize(11, 3) });
     host.restart();
     await world.until(() => cut.callsLeft < 0 || world.isAtWork(name));
     if (cut.callsLeft < 0) continue;
@@ -228,7 +233,7 @@ test("the members of a cluster get a key one at a time, through crashes and writ
     store.encryption = encryption;
 
     for (const [at, name] of NAMES.entries()) {
-      expect(await restartThroughCrashes(world, name, cut)).toBeGreaterThan(30);
+      expect(await restartThroughCrashes(world, name, cut)).toBeGreaterThan(fixtureSize(8, 30));
       await writeRows(await world.app(await world.leader()), ROWS * (at + 1));
     }
 

@@ -2,6 +2,7 @@ import { isKvsError, sleep } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
 import { WalLogStore } from "@kvs/raft/wal";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { DiskSpace } from "../../src/replication/disk-space.ts";
 import { fillUp, giveBack } from "./ballast.ts";
 import { type ClusterWorld, rolesAtChanges, withNodes } from "./cluster-world.ts";
@@ -58,7 +59,7 @@ async function untilWritten({ until }: ClusterWorld, app: HostedDatabase): Promi
   });
 }
 
-for (const segmentBytes of [64 << 10, 1 << 20, 4 << 20]) {
+for (const segmentBytes of [64 << 10, 4 << 20, 1 << 20].slice(0, fixtureSize(2, 3))) {
   const totalBytes = 16 * (1 << 20) + 4 * segmentBytes;
   test(`a server whose disk is full refuses writes at once and reads on, also after a restart (segments of ${segmentBytes >> 10} KB)`, async () => {
     const knobs = { storage: { totalBytes } };
@@ -129,14 +130,15 @@ for (const who of ["leader", "follower"] as const) {
           return false;
         }
       };
-      for (let at = 0; at < 100; at++) await world.until(() => isStored(at));
+      const count = fixtureSize(40, 100);
+      for (let at = 0; at < count; at++) await world.until(() => isStored(at));
       const leading = await world.leader();
       if (who === "leader") expect([leading === full, roles[0]]).toEqual([false, "leader"]);
 
       giveBack(world, full);
       const last = world.node(leading).raft.appliedIndex;
       await world.until(() => world.node(full).raft.appliedIndex >= last);
-      expect(await (await world.app(full)).kv.get("key 99")).toBe(VALUE);
+      expect(await (await world.app(full)).kv.get(`key ${count - 1}`)).toBe(VALUE);
     });
   });
 }
@@ -252,7 +254,7 @@ test("a new leader with an entry that no majority can store gives way to one tha
     const admits = vi.spyOn(DiskSpace.prototype, "hasSpace").mockReturnValue(true);
     onTestFinished(() => admits.mockRestore());
     void app.kv.put("stuck", "x".repeat(3 << 20)).catch(() => undefined);
-    await world.sleep(1000);
+    await world.sleep(fixtureSize(200, 1000));
     const { core } = world.node(first).raft;
     expect(core.lastIndex).toBeGreaterThan(core.commitIndex);
 

@@ -4,7 +4,7 @@ import { openEngine } from "@kvs/query/engine/internal";
 import { Simulation } from "@kvs/sim";
 import { encodeBatch } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { type ClusterNode } from "../../src/replication/cluster-options.ts";
 import { NodeFile } from "../../src/replication/membership/node-file.ts";
@@ -47,7 +47,7 @@ test("whenever a node dies, amid snapshots too, it comes back with what was answ
       const { app, leader, crash, restart, node, until, sleep } = world;
       const random = createRandom(seed);
       const expected = new Map<string, number>();
-      for (let round = 0; round < 12; round++) {
+      for (let round = 0; round < fixtureSize(6, 12); round++) {
         const first = await leader();
         const away = ["n1", "n2", "n3"][random.below(3)]!;
         const before = random.below(40);

@@ -8,11 +8,15 @@ import {
 } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict, InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 
 const FIRST_RELEASE = { furtherFormats: -24 };
 const FULL: DiskVerdict = { type: "error", code: "DISK_FULL" };
 const KEYS = ["a", "b", "c"];
+const READS = new Set(["readAt", "stat", "size", "list", "space"]);
+/** The deep run tries every call. Other runs skip reads, and the calls that a full disk does not refuse. */
+const TRIES_EVERY_CALL = repeats(1) > 1;
 
 interface Start {
   readonly hooks?: Partial<Environment["hooks"]>;
@@ -79,8 +83,12 @@ test.each(["closed", "killed"] as const)(
     const storage = await oldDirectory(end);
     const random = createRandom(2);
     const images: SimStorage[] = [];
-    const onCall = (): undefined =>
-      void images.push(storage.worstCase(), storage.sampleCrashImage(random));
+    let callCount = 0;
+    const onCall = ({ operation }: DiskCall): undefined => {
+      if (!TRIES_EVERY_CALL && READS.has(operation)) return;
+      if (callCount++ % fixtureSize(3, 1) === 0)
+        images.push(storage.worstCase(), storage.sampleCrashImage(random));
+    };
     await withServer(storage, { onCall }, async (node) => {
       expect(node.store.format).toBe(25);
       await (await node.open("app")).kv.put("new", 1);
@@ -98,22 +106,27 @@ test.each(["closed", "killed"] as const)(
   },
 );
 
+/** Whether a full disk refuses a call. The files of the logs and the pages have room, but no file can be created or grow. */
+function grows({ operation, path }: DiskCall): boolean {
+  return operation === "allocate" || (operation === "writeAt" && path.endsWith(".new"));
+}
+
 test.each(["closed", "killed"] as const)(
   "a server that was %s starts if the disk is full from any call on, and is raised once there is space",
   async (end) => {
     const old = await oldDirectory(end);
-    let callCount = 0;
-    await withServer(old.clone(), { onCall: () => void callCount++ }, () => Promise.resolve());
+    const calls: DiskCall[] = [];
+    await withServer(old.clone(), { onCall: (call) => void calls.push(call) }, () =>
+      Promise.resolve(),
+    );
+    const swept = calls.filter((call) => TRIES_EVERY_CALL || grows(call) || call === calls.at(-1));
+    expect(swept.length).toBeGreaterThan(1);
 
-    for (let from = 0; from < callCount; from++) {
+    for (const { index: from } of swept) {
       const storage = old.clone();
       let isFull = true;
-      // The files of the logs and the pages have room, but no file can be created or grow.
-      const onCall = ({ index, operation, path }: DiskCall): DiskVerdict | undefined => {
-        const grows =
-          operation === "allocate" || (operation === "writeAt" && path.endsWith(".new"));
-        return isFull && index >= from && grows ? FULL : undefined;
-      };
+      const onCall = (call: DiskCall): DiskVerdict | undefined =>
+        isFull && call.index >= from && grows(call) ? FULL : undefined;
       await withServer(storage, { onCall }, async (node, { clock }) => {
         await expectValues(node);
         expect(node.store.format).toBe(25);

@@ -1,5 +1,6 @@
 import { CancelSource } from "@kvs/env";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { NodeSource } from "../../src/index.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
@@ -47,22 +48,22 @@ async function expectAllWrites(sites: Sites, hosts: readonly string[] = STANDBY)
   for (const host of hosts) expect(await sites.keys(host), host).toEqual(sites.written);
 }
 
-test.each([
-  { order: ["b1", "b2", "b3"], up: STANDBY },
-  { order: ["b3", "b1", "b2"], up: STANDBY },
-  { order: ["b1", "b2", "b3"], up: ["b2", "b3"] },
-])(
-  "one command promotes $up, which lag in the order $order and need long copies",
-  ({ order, up }) =>
-    withSites({ a: 1, b: 3 }, async (sites) => {
-      await staggerAndRestart(sites, order, up);
-      const copies = onCopies(sites, "slow");
+test.each(
+  [
+    { order: ["b3", "b1", "b2"], up: STANDBY },
+    { order: ["b1", "b2", "b3"], up: ["b2", "b3"] },
+    { order: ["b1", "b2", "b3"], up: STANDBY },
+  ].slice(0, fixtureSize(2, 3)),
+)("one command promotes $up, which lag in the order $order and need long copies", ({ order, up }) =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, order, up);
+    const copies = onCopies(sites, "slow");
 
-      await sites.promote("b2", true);
+    await sites.promote("b2", true);
 
-      expect(copies.toSorted()).toEqual(up.filter((host) => host !== order.at(-1)));
-      await expectAllWrites(sites, up);
-    }),
+    expect(copies.toSorted()).toEqual(up.filter((host) => host !== order.at(-1)));
+    await expectAllWrites(sites, up);
+  }),
 );
 
 test("while nodes catch up, the status has their progress, and further commands do not disturb them", () =>
@@ -163,7 +164,7 @@ test("a promotion does not repeat for long a copy that fails late", () =>
     expect(copies).toEqual(["b2", "b2"]);
   }));
 
-test.each([{ up: STANDBY }, { up: ["b2", "b3"] }])(
+test.each([{ up: ["b2", "b3"] }, { up: STANDBY }].slice(0, fixtureSize(1, 2)))(
   "a primary that returns during the copies of a forced promotion of $up loses no write",
   ({ up }) =>
     withSites({ a: 1, b: 3 }, async (sites) => {

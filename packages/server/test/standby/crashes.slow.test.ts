@@ -2,7 +2,7 @@
  * Each subset of the nodes loses power at each step of a promotion. The nodes that are left try to finish it, the same nodes
  * fail once more while they recover, and in the end all nodes agree on one primary with all writes.
  *
- * A case takes most of a second. So each step takes its turn with a few subsets, and with all of them in the deep run.
+ * A case takes most of a second. So each step takes its turn with one subset, and with all of them in the deep run.
  * promotion.slow.test.ts tries all subsets at all steps of the ballots alone.
  */
 import { isKvsError } from "@kvs/env";
@@ -151,12 +151,15 @@ test.each(SWITCH)(
     withSites({ a: 1, b: 3 }, async (sites) => {
       void watchPrimaries(sites);
       let timelines = sites.status("a1")!.history.length;
+      const isStepOfPrimary = moment.step === "fenced" || moment.step === "demoted";
+      const subsets = subsetsInTurn(allHosts(sites), SWITCH, moment, repeats);
+      // The one subset outside the deep run has the primary exactly if the step is the primary's.
+      const usual = subsets.find((subset) => subset.includes("a1") === isStepOfPrimary)!;
 
-      for (const subset of subsetsInTurn(allHosts(sites), SWITCH, moment, repeats)) {
+      for (const subset of new Set([usual, ...subsets.slice(0, fixtureSize(0, Infinity))])) {
         for (const to of ["b", "a"]) {
           // The single node of site a decides alone, so only the primary's steps have several parties on the way back.
-          const isSwept = to === "b" || moment.step === "fenced" || moment.step === "demoted";
-          if (isSwept) {
+          if (to === "b" || isStepOfPrimary) {
             await crashAt(sites, { to }, moment, subset);
             await crashInRecovery(sites, subset, () => promotes(sites, to));
           }
@@ -195,13 +198,16 @@ async function crashAtDiskCall(
   return state.hasCrashed;
 }
 
-test.each([
-  { a: 1, b: 1, victims: ["b1"], stride: fixtureSize(2, 1) },
-  { a: 1, b: 1, victims: ["a1"], stride: fixtureSize(2, 1) },
-  { a: 1, b: 3, victims: ["b1"], stride: fixtureSize(5, 1) },
-  { a: 1, b: 3, victims: ["b2", "b1", "b3"], stride: fixtureSize(5, 1) },
-  { a: 3, b: 1, victims: ["a2", "a1", "a3"], stride: fixtureSize(5, 1) },
-])(
+// The strides are odd, because renames and syncs alternate.
+test.each(
+  [
+    { a: 1, b: 1, victims: ["b1"], stride: fixtureSize(5, 1) },
+    { a: 1, b: 1, victims: ["a1"], stride: fixtureSize(3, 1) },
+    { a: 1, b: 3, victims: ["b2", "b1", "b3"], stride: fixtureSize(9, 1) },
+    { a: 3, b: 1, victims: ["a2", "a1", "a3"], stride: fixtureSize(7, 1) },
+    { a: 1, b: 3, victims: ["b1"], stride: 1 },
+  ].slice(0, fixtureSize(4, Infinity)),
+)(
   "a switch is finished as planned after $victims of $a and $b nodes lose power within a step",
   async ({ victims, stride, ...sizes }) => {
     let calls = 0;
@@ -220,7 +226,7 @@ test.each([
         await sites.expectPrimary("b", "a");
       });
     }
-    expect(calls).toBeGreaterThan(4);
+    expect(calls).toBeGreaterThan(Math.max(4, stride));
   },
 );
 
@@ -229,8 +235,9 @@ test.each(BALLOT)(
   (moment) =>
     withSites({ a: 1, b: 3 }, async (sites) => {
       let timelines = sites.status("a1")!.history.length;
+      const subsets = subsetsInTurn(STANDBY, BALLOT, moment, repeats);
 
-      for (const victims of subsetsInTurn(STANDBY, BALLOT, moment, repeats)) {
+      for (const victims of subsets.slice(0, fixtureSize(1, Infinity))) {
         sites.kill("a1");
         await crashAt(sites, { to: "b", isForced: true }, moment, victims);
         // A majority finishes the promotion, and takes a write, without the node that is down.
@@ -250,6 +257,7 @@ test.each(BALLOT)(
 test.for(
   subsetsOf(STANDBY)
     .slice(0, -1)
+    .filter((_, at) => at % fixtureSize(5, 1) === 0)
     .map((lagging) => ({ lagging })),
 )(
   "a forced promotion after a power cut loses no commit, although $lagging lack the last one",

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { ReplicatedNode } from "../../src/index.ts";
 import { recoverCluster } from "../../src/replication/membership/recover-cluster.ts";
 import { type Sites, withSites } from "./sites-world.ts";
@@ -72,12 +73,14 @@ describe.each([
   });
 });
 
-test.each([
-  { a: 1, hasFollowed: true },
-  { a: 3, hasFollowed: true },
-  { a: 1, hasFollowed: false },
-  { a: 3, hasFollowed: false },
-])(
+test.each(
+  [
+    { a: 1, hasFollowed: true },
+    { a: 3, hasFollowed: false },
+    { a: 3, hasFollowed: true },
+    { a: 1, hasFollowed: false },
+  ].slice(0, fixtureSize(2, 4)),
+)(
   "a primary fences itself for a forced standby that has no commit since the last switch ($a nodes, followed: $hasFollowed)",
   ({ a, hasFollowed }) =>
     withSites({ a, b: 1 }, async (sites) => {

@@ -1,5 +1,6 @@
 /** Promotions of a standby whose primary has gone back to older data. */
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { recoverCluster } from "../../src/replication/membership/recover-cluster.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
@@ -188,7 +189,7 @@ test.each(["rolled back", "restored"])(
     }),
 );
 
-test.each(["rolled back", "restored"])(
+test.each(["rolled back", "restored"].slice(0, fixtureSize(1, 2)))(
   "a fence does not count either if only other nodes have seen that the primary was %s",
   (fate) =>
     withSites({ a: 1, b: 3 }, async (sites) => {

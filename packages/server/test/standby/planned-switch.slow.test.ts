@@ -1,7 +1,7 @@
 import { encodeUtf8 } from "@kvs/codec/internal";
 import { subsetsOf } from "@kvs/sim/internal";
 import { describe, expect, test, vi } from "vitest";
-import { repeats } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { NodeSource, ReplicatedNode } from "../../src/index.ts";
 import { amongNodes } from "../../src/tls/node-network.ts";
 import { type Sites, tlsOf, withSites } from "./sites-world.ts";
@@ -16,10 +16,12 @@ async function fenceOnly(sites: Sites): Promise<void> {
   await sites.site(leader).fence({ timeline: history.at(-1)!.id, disks: disks! });
 }
 
-describe.each([
-  { a: 1, b: 1 },
-  { a: 3, b: 3 },
-])("sites of $a and $b nodes", (sizes) => {
+describe.each(
+  [
+    { a: 3, b: 3 },
+    { a: 1, b: 1 },
+  ].slice(0, fixtureSize(1, 2)),
+)("sites of $a and $b nodes", (sizes) => {
   test("a switch under load loses nothing, takes no copy, and can be made again the other way", async () => {
     await withSites(sizes, async (sites) => {
       const paths = (): unknown[] =>
@@ -235,7 +237,9 @@ test.each(["finished without the primary", "called off"])(
         const fences = subsetsOf(STANDBY).filter(
           (named) => named.includes(up[0]!) || !named.includes(up[1]!),
         );
-        for (const named of fences) {
+        // Outside the deep run, the fence names the node that goes down: alone, and with a node that stays up.
+        const usual = fences.filter((named) => named.includes(down) && named.length <= 2);
+        for (const named of repeats(1) > 1 ? fences : usual) {
           await fenceFor(named);
           for (const asking of subsetsOf(STANDBY)) {
             const isKnown = asking.some((host) => named.includes(host));
@@ -353,7 +357,7 @@ test("one node of a standby pulls over the remote link, and the next one takes o
     };
 
     expect(await pullers()).toEqual(["b1"]);
-    for (const victims of subsetsOf(STANDBY)) {
+    for (const victims of subsetsOf(STANDBY).slice(fixtureSize(-4, 0))) {
       await sites.write("a"); // the commit is on its way to the standby
       for (const host of victims) sites.crash(host);
       expect(await pullers()).toEqual(

@@ -1,5 +1,6 @@
 import { KvsError } from "@kvs/env";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { type ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { Ledger } from "../../src/verify/ledger.ts";
 import { RIGHT, fill, prepare } from "../repair/repair-world.ts";
@@ -25,7 +26,7 @@ test("a dead node is not compared, and costs one timeout", async () => {
   });
 });
 
-test.each(["pages", "rows", "indexes", "repair"])(
+test.each(["rows", "repair", "pages", "indexes"].slice(0, fixtureSize(2, 4)))(
   "a run outlasts the crash of its leader in the phase %s",
   async (phase) => {
     await withNodes(SMALL, async (world) => {
@@ -44,7 +45,7 @@ test.each(["pages", "rows", "indexes", "repair"])(
   },
 );
 
-test.each([1, 2, 3])(
+test.each([1, 2, 3].slice(0, fixtureSize(1, 3)))(
   "sixteen writers and a restart cause no false alarm (seed %i)",
   async (seed) => {
     await withNodes({ ...SMALL, seed }, async (world) => {
@@ -248,13 +249,17 @@ test("a run waits for a member that receives a slow snapshot", () =>
     { thresholds: { "verify.silenceMs": 4000 }, raft: { snapshotEntries: 50, keptEntries: 20 } },
     async (world) => {
       const { leader, odd, kv } = await prepare(world);
-      await kv.put("large", world.environment.random.fill(new Uint8Array(10 << 20)));
+      // At either size, the snapshot takes seven seconds.
+      const megabytes = fixtureSize(3, 10);
+      await kv.put("large", world.environment.random.fill(new Uint8Array(megabytes << 20)));
       await world.sleep(500);
       const { lastIndex } = world.node(odd).raft.core;
       world.kill(odd);
       const { log } = world.node(leader).raft.core.state;
       await world.until(async () => (await kv.put("a", 1)) && log.baseIndex > lastIndex + 5);
-      world.simulation.network.override(leader, odd, { bandwidthBytesPerSecond: 1_500_000 });
+      world.simulation.network.override(leader, odd, {
+        bandwidthBytesPerSecond: megabytes * 150_000,
+      });
       await world.restart(odd);
 
       expect(summary(await verify(world))).toEqual(["ok"]);

@@ -1,6 +1,7 @@
 import { type VerifyReport } from "@kvs/protocol";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../tools/toolchain/seeds.ts";
 import { type ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { amongNodes } from "../../src/tls/node-network.ts";
 import { RIGHT, fill, prepare } from "../repair/repair-world.ts";
@@ -16,6 +17,21 @@ const DIFFERENCES = {
   alter: { kind: "altered", key: '"m"' },
 };
 const FAULTS = ["drop", "add", "alter", "rot"] as const;
+type Fault = (typeof FAULTS)[number];
+
+/** The faults that each kind of node gets in every run. The deep run gives all faults to each. */
+const USUAL_FAULTS: Readonly<Record<string, readonly Fault[]>> = {
+  leader: ["alter", "rot"],
+  follower: ["drop", "add"],
+  learner: ["add"],
+  "read-replica": ["drop", "rot"],
+  standby: ["rot"],
+  "standby with TLS": ["drop"],
+};
+
+function faultsOf(role: string): readonly Fault[] {
+  return repeats(1) > 1 ? FAULTS : USUAL_FAULTS[role]!;
+}
 
 interface Victim {
   readonly node: Pick<ReplicatedNode, "name" | "store" | "statePath" | "integrity">;
@@ -26,7 +42,7 @@ interface Victim {
 }
 
 async function expectFoundAndRepaired(
-  fault: (typeof FAULTS)[number],
+  fault: Fault,
   { node, kind, storage, commit, run }: Victim,
 ): Promise<VerifyReport> {
   const { name } = node;
@@ -68,7 +84,7 @@ test.each(["leader", "follower", "learner", "read-replica"])(
         });
       if (role === "read-replica") await world.start("r1");
       await world.sleep(2000);
-      for (const fault of FAULTS) {
+      for (const fault of faultsOf(role)) {
         const name = { leader: await world.leader(), follower: odd, learner: "n4" }[role] ?? "r1";
         const { advice } = await expectFoundAndRepaired(fault, {
           node: name === "r1" ? world.replica(name) : world.node(name),
@@ -107,7 +123,7 @@ test.each([false, true])(
         run: (options) => verify({ environment }, { ...asking, ...options }),
       });
       await sites.untilFollowing("b", "a");
-      for (const fault of FAULTS)
+      for (const fault of faultsOf(hasTls ? "standby with TLS" : "standby"))
         await expectFoundAndRepaired(fault, victim(hasTls ? "b1" : "b2", "standby"));
       await expectFoundAndRepaired("alter", victim("a2", "voter"));
     });

@@ -3,7 +3,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type ClusterStatus, clusterStatusDocument } from "@kvs/protocol/internal";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../../../tools/toolchain/seeds.ts";
 import { type ClusterWorld, type ClusterWorldOptions, withNodes } from "../cluster-world.ts";
 
 const NAMES = ["n1", "n2", "n3"];
@@ -91,7 +91,7 @@ test("a cluster begins when all its founders are there, and then does without so
 
 test("founders may die while the cluster is founded, and one may lose its disk: the rest agree", async () => {
   const ends = new Set<string>();
-  for (const seed of seeds(16)) {
+  for (const seed of seeds(fixtureSize(8, 16))) {
     const refused: string[] = [];
     await withNodes({ ...notingRefusals(refused), seed }, async (world) => {
       const { crash, loseDisk, simulation, sleep, leader, app, node, isAtWork, until } = world;
