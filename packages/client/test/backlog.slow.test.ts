@@ -2,6 +2,7 @@
 import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { NODES, type NodeName, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 
 const VALUE = "x".repeat(10_000);
@@ -60,7 +61,10 @@ const WRITES: Record<string, Write> = {
   },
 };
 
-/** Lets 8 callers write for 25 s. Returns the keys of the writes after the first 10 s, by outcome. */
+/** How long the outcomes of an overload are counted. */
+const COUNTED_MS = fixtureSize(5000, 15_000);
+
+/** Lets 8 callers write for 10 s and `COUNTED_MS`. Returns the keys of the writes after the first 10 s, by outcome. */
 async function overload(world: SlowWorld, write: Write) {
   const { clock } = world.environment;
   const db = await world.connect({ timeoutMs: TIMEOUT_MS });
@@ -68,7 +72,7 @@ async function overload(world: SlowWorld, write: Write) {
   const startMs = clock.monotonicMs();
   let count = 0;
   const caller = async (): Promise<void> => {
-    while (clock.monotonicMs() < startMs + 25_000) {
+    while (clock.monotonicMs() < startMs + 10_000 + COUNTED_MS) {
       const key = `key ${count++}`;
       let outcome: keyof typeof keys = "stored";
       await write(db, key).catch((error: unknown) => {
@@ -94,7 +98,7 @@ test.each(Object.keys(WRITES))(
 
       const { raft } = world.node(world.leading);
       expect(raft.core.lastIndex - raft.appliedIndex).toBeLessThan(8);
-      expect(stored.length).toBeGreaterThan(30); // the leader can apply 37 in that time
+      expect(stored.length).toBeGreaterThan(COUNTED_MS / 500); // the leader can apply one in 400 ms
       expect(none.length).toBeGreaterThan(0);
       expect(unknown).toEqual([]);
       for (const key of none)

@@ -1,5 +1,6 @@
 import { isKvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type ConnectedDatabase } from "../src/connect-with.ts";
 import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 
@@ -140,7 +141,7 @@ async function run(seed: number, disturb: Disturbance): Promise<string[]> {
 /** Every node dies once, as by `kill -9`, and comes back. */
 const kills: Disturbance = async ({ kill, restart, sleep: pause }) => {
   for (const name of NODES) {
-    await pause(300);
+    await pause(fixtureSize(150, 300));
     kill(name);
     await pause(400);
     await restart(name);
@@ -158,7 +159,7 @@ const rollingRestart: Disturbance = async ({ stop, restart, sleep: pause }) => {
 
 /** Connections break, a few times a second. */
 const resets: Disturbance = async ({ simulation, leader, sleep: pause }) => {
-  for (let round = 0; round < 15; round++) {
+  for (let round = 0; round < fixtureSize(8, 15); round++) {
     await pause(70 + round);
     simulation.network.resetConnections("client", await leader());
   }
@@ -166,10 +167,10 @@ const resets: Disturbance = async ({ simulation, leader, sleep: pause }) => {
 
 /** The leader stands still until another one leads. */
 const pauses: Disturbance = async ({ simulation, leader, sleep: pause }) => {
-  for (let round = 0; round < 2; round++) {
+  for (let round = 0; round < fixtureSize(1, 2); round++) {
     await pause(300);
     simulation.host(await leader()).pause(1500);
-    await pause(2500);
+    await pause(fixtureSize(1800, 2500));
   }
 };
 

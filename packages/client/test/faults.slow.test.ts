@@ -2,7 +2,7 @@ import { type Environment, type Random, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { type Simulation, drawFaultPlan, startNemesis } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 import { Ledger } from "./ledger.ts";
 import { type World, withServer } from "./world.ts";
 
@@ -113,7 +113,7 @@ test("without faults every write happens once", async () => {
 });
 
 test("connections that break: each write happens once, or not, or is said to be unknown", async () => {
-  expect(await violationsOver(3, RESETS)).toEqual([]);
+  expect(await violationsOver(fixtureSize(1, 3), RESETS)).toEqual([]);
 });
 
 test("a server that dies: each write happens once, or not, or is said to be unknown", async () => {
@@ -129,12 +129,12 @@ test("these faults lead to every kind of end", async () => {
 });
 
 test("any mixture of faults: the books agree", async () => {
-  expect(await violationsOver(2, { disturb: everything, runMs: 2500 })).toEqual([]);
+  expect(await violationsOver(fixtureSize(1, 2), { disturb: everything, runMs: 2500 })).toEqual([]);
 });
 
 test("a connection that breaks at any moment of one exchange: the books agree", async () => {
   const violations: string[] = [];
-  for (let step = 0; step < 120; step++) {
+  for (let step = 0; step < 120; step += fixtureSize(3, 1)) {
     const outcome = await run(7, {
       disturb: (simulation) => {
         simulation.after(step * 0.06, () =>

@@ -1,6 +1,7 @@
 import { CancelSource, sleep } from "@kvs/env";
 import { type Database, type Lease } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { connectWith } from "../src/connect-with.ts";
 import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 import { failureOf } from "./world.ts";
@@ -22,7 +23,7 @@ function start(
 }
 
 async function until(world: ReplicatedWorld, holds: () => unknown): Promise<void> {
-  while (!(await holds())) await world.sleep(20);
+  while (!(await holds())) await world.sleep(fixtureSize(50, 20));
 }
 
 async function failOver(world: ReplicatedWorld): Promise<void> {
@@ -81,35 +82,37 @@ test("a holder that froze in a transaction writes nothing, and one try takes its
     expect(await db.kv.get("bill")).toBe("fresh");
   }));
 
-test.for([1, 2])("each job has one result while workers and leaders fail, seed %i", (seed) =>
-  withReplicas({ seed }, async (world) => {
-    await world.leader();
-    const db = await world.connect();
-    const workers = ["w0", "w1", "w2"].map((name) =>
-      start(world, name, (own, pause) =>
-        own.queue("q").work({ ...TTL, concurrency: 3, attempts: 50 }, async (job) => {
-          await pause(300);
-          await job.finish(async (tx) => {
-            await tx.collection("results").insert({ n: job.data, attempt: job.attempt });
+test.for([1, 2].slice(0, fixtureSize(1, 2)))(
+  "each job has one result while workers and leaders fail, seed %i",
+  (seed) =>
+    withReplicas({ seed }, async (world) => {
+      await world.leader();
+      const db = await world.connect();
+      const workers = ["w0", "w1", "w2"].map((name) =>
+        start(world, name, (own, pause) =>
+          own.queue("q").work({ ...TTL, concurrency: 3, attempts: 50 }, async (job) => {
             await pause(300);
-          });
-        }),
-      ),
-    );
-    await db.queue("q").addMany(Array.from({ length: 100 }, (_, data) => ({ data })));
+            await job.finish(async (tx) => {
+              await tx.collection("results").insert({ n: job.data, attempt: job.attempt });
+              await pause(300);
+            });
+          }),
+        ),
+      );
+      await db.queue("q").addMany(Array.from({ length: 100 }, (_, data) => ({ data })));
 
-    for (const [at, worker] of workers.entries()) {
-      await world.sleep(1100);
-      if (at === 1) worker.kill();
-      else worker.pause(9000, { clock: at === 0 ? "stops" : "runs" });
-      await failOver(world);
-    }
-    await until(world, async () => (await db.collection("_kvs.queue.q").count()) === 0);
+      for (const [at, worker] of workers.entries()) {
+        await world.sleep(1100);
+        if (at === 1) worker.kill();
+        else worker.pause(9000, { clock: at === 0 ? "stops" : "runs" });
+        await failOver(world);
+      }
+      await until(world, async () => (await db.collection("_kvs.queue.q").count()) === 0);
 
-    const results = db.collection("results");
-    expect([await results.count(), (await results.distinct("n")).length]).toEqual([100, 100]);
-    expect(await results.count({ attempt: { $gt: 1 } })).toBeGreaterThan(0);
-  }),
+      const results = db.collection("results");
+      expect([await results.count(), (await results.distinct("n")).length]).toEqual([100, 100]);
+      expect(await results.count({ attempt: { $gt: 1 } })).toBeGreaterThan(0);
+    }),
 );
 
 test("an idle worker writes nothing, keeps a long job, and fails the job of a dead worker", () =>
@@ -123,13 +126,13 @@ test("an idle worker writes nothing, keeps a long job, and fails the job of a de
     );
     await world.sleep(10_000);
     const { version } = await db.stats();
-    await world.sleep(25_000);
+    await world.sleep(fixtureSize(3 * TTL.ttlMs, 25_000));
     expect([(await db.stats()).version, await db.queues()]).toEqual([version, []]);
 
     await queue.add(1);
     await world.sleep(100);
     const second = queue.work(options, () => {});
-    await world.sleep(4 * TTL.ttlMs);
+    await world.sleep(fixtureSize(3, 4) * TTL.ttlMs);
     expect(await queue.stats()).toMatchObject({ running: 1, failed: 0 });
     first.kill();
     await until(world, async () => (await queue.stats()).failed > 0);

@@ -3,7 +3,7 @@ import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { type BulkOperation, BulkWriteError, type Database } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { describe, expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 import { type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 
 type Call = (db: Database, name: string) => Promise<unknown>;
@@ -31,20 +31,22 @@ describe.each(["embedded", "cluster"] as const)("%s", (form) => {
   }
 
   describe.each(Object.entries(SETUPS))("in %s", (_, setUp) => {
-    test.each(seeds(2))("calls made at once end as if each had been awaited (seed %i)", (seed) =>
-      withDatabase(async (db) => {
-        const random = createRandom(seed);
-        const calls = Array.from({ length: 60 }, (__, step) => drawCall(random, step));
-        await setUp(db, "awaited");
-        await setUp(db, "hurried");
-        const expected: unknown[] = [];
-        for (const call of calls) expected.push(await outcomeOf(call(db, "awaited")));
+    test.each(seeds(fixtureSize(1, 2)))(
+      "calls made at once end as if each had been awaited (seed %i)",
+      (seed) =>
+        withDatabase(async (db) => {
+          const random = createRandom(seed);
+          const calls = Array.from({ length: 60 }, (__, step) => drawCall(random, step));
+          await setUp(db, "awaited");
+          await setUp(db, "hurried");
+          const expected: unknown[] = [];
+          for (const call of calls) expected.push(await outcomeOf(call(db, "awaited")));
 
-        const outcomes = await Promise.all(calls.map((call) => outcomeOf(call(db, "hurried"))));
+          const outcomes = await Promise.all(calls.map((call) => outcomeOf(call(db, "hurried"))));
 
-        expect(outcomes).toEqual(expected);
-        expect(await documentsOf(db, "hurried")).toEqual(await documentsOf(db, "awaited"));
-      }, seed),
+          expect(outcomes).toEqual(expected);
+          expect(await documentsOf(db, "hurried")).toEqual(await documentsOf(db, "awaited"));
+        }, seed),
     );
   });
 

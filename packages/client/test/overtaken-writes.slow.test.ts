@@ -1,6 +1,7 @@
 /** A write that has ended without effect is not made behind later writes when its client sends it again. */
 import { isKvsError } from "@kvs/env";
 import { describe, expect, test } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
 import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
 
@@ -63,8 +64,12 @@ const LOSSES: Readonly<Record<string, Loss>> = {
   },
 };
 
-describe.each(Object.entries(LOSSES))("if %s before the answers arrive", (_, lose) => {
-  test.each(Object.entries(PAIRS))("%s does not undo the write behind it", (__, [first, second]) =>
+describe.each(Object.entries(LOSSES))("if %s before the answers arrive", (loss, lose) => {
+  // The losses take turns with the pairs. The deep run tries every combination.
+  const turn = Object.keys(LOSSES).indexOf(loss);
+  const pairs = Object.entries(PAIRS).filter((_, at) => (at + turn) % fixtureSize(3, 1) === 0);
+
+  test.each(pairs)("%s does not undo the write behind it", (__, [first, second]) =>
     withPeople(async (db, world) => {
       await using twin = await connectWith(world.environment, "kvs://n1,n2,n3/twin");
       await fill(twin);

@@ -2,7 +2,7 @@ import { type DocumentValue, type Key } from "@kvs/codec";
 import { type Database, type KeyEntry, type KeyRangeOptions } from "@kvs/protocol";
 import { forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { repeats } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../tools/toolchain/seeds.ts";
 import { type WorldOptions, failureOf, withServer } from "./world.ts";
 
 /** Runs with rare branches on in some runs, and reads that wait in others. */
@@ -10,7 +10,7 @@ async function overSeeds(
   body: (db: Database) => Promise<void>,
   options: WorldOptions = {},
 ): Promise<void> {
-  await forEachSeedAsync({ seeds: repeats(6) }, async ({ seed }) => {
+  await forEachSeedAsync({ seeds: repeats(fixtureSize(3, 6)) }, async ({ seed }) => {
     const memory = { readsLater: seed % 2 === 0, commitMs: seed % 3 };
     await withServer({ seed, memory, ...options }, async ({ connect }) => {
       await using db = await connect({ connections: 1 + (seed % 2) });

@@ -10,7 +10,7 @@ import {
   validateHistory,
 } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 import { type World, withServer } from "./world.ts";
 
 const KEYS = ["a", "b", "c"];
@@ -173,7 +173,7 @@ function pauses(world: World, random: Random): void {
 }
 
 const FAULTS = { resets, kills, pauses };
-const SEEDS = seeds(2);
+const SEEDS = seeds(fixtureSize(1, 2));
 
 test.each(["resets", "kills", "pauses"] as const)(
   "serializable over connections and servers that break (%s): no anomaly, real time included",
@@ -186,8 +186,8 @@ test.each(["resets", "kills", "pauses"] as const)(
       expect(judged.leftovers).toMatchObject({ open: 0, locks: 0, waits: 0 });
       for (const [name, count] of Object.entries(judged.tally)) tally[name]! += count;
     }
-    expect(tally["ok"]).toBeGreaterThan(200);
-    expect(tally["fail"]).toBeGreaterThan(20);
+    expect(tally["ok"]).toBeGreaterThan(fixtureSize(100, 200));
+    expect(tally["fail"]).toBeGreaterThan(fixtureSize(10, 20));
     expect(tally["info"]).toBeGreaterThan(0);
   },
 );
