@@ -4,6 +4,7 @@ import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { createHttpGateway } from "../src/index.ts";
 import { type Answer, type Headers, ROOT, SMALL_STORE, WITH_ROOT, outcomeOf } from "./world.ts";
 
@@ -166,7 +167,7 @@ test("any node takes a caller's writes, the steps of its transaction, and its cu
     );
   }));
 
-test.for([1, 2, 3, 4, 5, 6])(
+test.for([1, 3, 6, 2, 4, 5].slice(0, fixtureSize(3, 6)))(
   "sixteen copies of a write with a key count once across a failover (seed %i)",
   (seed) =>
     withCluster({ seed, timeoutMs: 3000 }, async ({ ask, roles, wait, crash }) => {

@@ -1,7 +1,7 @@
 /** A broken invariant during a request ends the server, so no input may reach one. */
 import { type Random, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 import type { CompleteRoute } from "../src/route.ts";
 import { ROUTES } from "../src/routes/routes.ts";
 import type { Schema } from "../src/schema.ts";
@@ -182,7 +182,7 @@ async function failureOf(
 }
 
 /** The values that each place gets with one seed. */
-const VALUES_PER_PLACE = 2;
+const VALUES_PER_PLACE = fixtureSize(1, 2);
 
 test.for(seeds(1))(
   "no wrong value in the path, the query or the body of any route makes the server fail (seed %i)",
