@@ -4,6 +4,7 @@ import { type ByteStream, type Environment, isKvsError, sleep } from "@kvs/env";
 import { ReplicatedNode, Server } from "@kvs/server";
 import { Simulation } from "@kvs/sim";
 import { type Document, Long, UUID, deserialize, serialize } from "bson";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { Gateway } from "../../src/gateway.ts";
 import { SMALL_STORE } from "../world.ts";
 
@@ -77,6 +78,16 @@ export class Cluster {
 
   sleep(ms: number): Promise<void> {
     return sleep(this.environment.clock, ms);
+  }
+
+  /**
+   * Lets a long time pass on a single node that has no work. Its ticks would take most of a test's time, so the node stands still
+   * until the last five seconds, while its clock runs. In the deep run, it ticks throughout.
+   */
+  idle(ms: number): Promise<void> {
+    const pauseMs = fixtureSize(ms - 5000, 0);
+    if (pauseMs > 0) this.simulation.host(this.#names[0]!).pause(pauseMs);
+    return this.sleep(ms);
   }
 
   /** Waits for a node that says that it leads, as a driver does. */

@@ -35,7 +35,7 @@ test("a cursor lives as long as its session, and without one for ten idle minute
     for (const lsid of [refreshed, used, refreshed]) prolonged.push(await inSession({ lsid }));
     const startMs = cluster.environment.clock.monotonicMs();
     const until = (minutes: number): Promise<void> =>
-      cluster.sleep(
+      cluster.idle(
         Math.ceil(startMs + minutes * MINUTE_MS - cluster.environment.clock.monotonicMs()),
       );
 

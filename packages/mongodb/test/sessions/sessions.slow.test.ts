@@ -264,7 +264,7 @@ test("the reads of a snapshot see one moment in every database, until it is too 
       [{ ...FIND, readConcern: { level: "snapshot" } }, found(1, 2)],
     ]);
 
-    await cluster.sleep(301_000);
+    await cluster.idle(301_000);
 
     await play(ask, [[{ ...FIND, readConcern }, "SnapshotTooOld"]]);
   }));
