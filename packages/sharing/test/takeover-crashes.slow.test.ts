@@ -4,8 +4,9 @@
  */
 import { type Environment, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
-import { type DiskOperation, type SimHost, everyChoiceAsync } from "@kvs/sim/internal";
+import { type DiskOperation, type SimHost, everyChoiceAsync, subsetsOf } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { SharedFolder } from "../src/shared-folder.ts";
 import { Machine, REQUEST, databaseOf } from "./machine.ts";
 
@@ -171,8 +172,11 @@ test.each([
     await everyChoiceAsync(async (choices) => {
       const takeover = new Takeover();
       const at = choices.pick(swept);
-      const victims = takeover.hosts.filter(() => choices.flag());
-      if (victims.length === 0) return;
+      // The steps take turns with the subsets. The deep run tries every combination.
+      const subsets = subsetsOf(takeover.hosts).filter(
+        (_, turn) => (turn + swept.indexOf(at)) % fixtureSize(3, 1) === 0,
+      );
+      const victims = choices.pick(subsets);
 
       await takeover.run(departure, at, victims);
 
