@@ -61,13 +61,11 @@ export async function contentOf(
 }
 
 export function bytes(content: string): Uint8Array {
-  return Uint8Array.from(content, (letter) => letter.charCodeAt(0));
+  return new Uint8Array(Buffer.from(content, "latin1"));
 }
 
 export function text(content: Uint8Array): string {
-  let letters = "";
-  for (const byte of content) letters += String.fromCharCode(byte);
-  return letters;
+  return Buffer.from(content.buffer, content.byteOffset, content.length).toString("latin1");
 }
 
 export function put(key: string, value: string, tree?: number): Mutation {
