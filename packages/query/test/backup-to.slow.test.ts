@@ -13,10 +13,14 @@ import {
 import { type KvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type OpenOptions, fileKeyProvider, open } from "../wiring/index.ts";
+import { ROOMY_CACHE } from "./fixture.ts";
 
 const REFUSED = /^ARCHIVE_INCOMPLETE: .*contains backups of another database/;
 
+/** The deep tier has the default sizes, which make each open expensive. */
+const SIZES = { ...ROOMY_CACHE, segmentBytes: fixtureSize(1, 64) << 20 };
 const environment = createNodeEnvironment();
 let folder: string;
 let errors: KvsError[];
@@ -26,7 +30,7 @@ beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvs-backup-to-"));
   errors = [];
   const backup = { onError: (error: KvsError) => void errors.push(error) };
-  backedUp = { backupTo: pathToFileURL(at("target")).href, backup };
+  backedUp = { ...SIZES, backupTo: pathToFileURL(at("target")).href, backup };
 });
 afterEach(() => rm(folder, { recursive: true }));
 
@@ -38,12 +42,13 @@ function restore(name: string, options: Partial<RestoreOptions> = {}): Promise<u
   return restoreBackup(environment, {
     target: openTarget(at("target")),
     path: at(name),
+    store: SIZES,
     ...options,
   });
 }
 
 async function put(name: string, key: string, options?: OpenOptions): Promise<void> {
-  await using db = await open(at(name), options);
+  await using db = await open(at(name), { ...SIZES, ...options });
   await db.kv.put(key, "secret value");
 }
 
@@ -61,7 +66,7 @@ test("a deleted collection comes back from the version that the list of deletion
   await restore("restored", { at: { version: deletion!.versionBefore } });
 
   expect(deletion).toMatchObject({ kind: "delete", name: "default.orders", count: 50 });
-  await using restored = await open(at("restored"));
+  await using restored = await open(at("restored"), SIZES);
   expect(await restored.collection("orders").count({ n: { $gte: 10 } })).toBe(40);
   expect(restored.continuousBackup).toBeUndefined();
   expect(db.continuousBackup!.status()).toMatchObject({ state: "ok", lagMs: 0, timeline: 1 });
@@ -90,7 +95,7 @@ test("the first deletion that is listed for a dropped database lies before its f
 
 test("writes of an open without backupTo are uploaded by the next open with it", async () => {
   await put("data", "first", backedUp);
-  await using script = await open(at("data"));
+  await using script = await open(at("data"), SIZES);
   const { version } = await script.kv.put("script", 1);
   await script.kv.delete("script");
   await script.close();
@@ -102,13 +107,13 @@ test("writes of an open without backupTo are uploaded by the next open with it",
   expect(window).toMatchObject({ ranges: [{ timeline: 1 }], gaps: [], problems: [] });
   expect(errors).toEqual([]);
   await restore("restored", { at: { version } });
-  await using restored = await open(at("restored"));
+  await using restored = await open(at("restored"), SIZES);
   expect(await restored.kv.get("script")).toBe(1);
 });
 
 test("close uploads what is left, and writes with `backupTo: false` are a gap that fails verification", async () => {
   await put("data", "first", backedUp);
-  await (await open(at("data"))).close();
+  await (await open(at("data"), SIZES)).close();
   await put("data", "second", backedUp);
   expect(errors).toEqual([]);
 
@@ -121,7 +126,7 @@ test("close uploads what is left, and writes with `backupTo: false` are a gap th
   expect(window.ranges.map(({ timeline }) => timeline)).toEqual([1, 2]);
   expect(window.problems).toMatchObject([{ code: "ARCHIVE_GAP" }]);
   await restore("restored");
-  await using restored = await open(at("restored"));
+  await using restored = await open(at("restored"), SIZES);
   expect(await restored.kv.get("unseen")).toBe("secret value");
 });
 
@@ -142,7 +147,7 @@ test("a copied folder and a restored one are refused, unless they take the targe
 
   expect(errors).toHaveLength(3);
   await restore("newest");
-  await using newest = await open(at("newest"));
+  await using newest = await open(at("newest"), SIZES);
   expect([await newest.kv.get("accepted"), await newest.kv.get("second")]).toEqual([
     "secret value",
     undefined,
@@ -164,7 +169,7 @@ test("a target that fails stops no write, gives a warning and fails the close, a
   await rm(at("target"));
   await (await open(at("data"), backedUp)).close();
   await restore("restored");
-  await using restored = await open(at("restored"));
+  await using restored = await open(at("restored"), SIZES);
   expect(await restored.kv.get("first")).toBe("secret value");
 });
 
@@ -190,7 +195,7 @@ test("the backups of an encrypted database are encrypted, and a scheduled verifi
     files.map(({ parentPath, name }) => readFile(join(parentPath, name), "latin1")),
   );
   expect(texts.join("")).not.toContain("secret");
-  await using restored = await open(at("restored"), { encryption });
+  await using restored = await open(at("restored"), { ...SIZES, encryption });
   expect(await restored.kv.get("key")).toBe("secret value");
   expect(errors).toEqual([]);
 });

@@ -2,11 +2,18 @@ import { type Environment, MemoryBudget, createRandom, shortcutsOf } from "@kvs/
 import { type HostedDatabase } from "@kvs/protocol";
 import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store, Transactions } from "@kvs/txn";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { openDatabase } from "../src/index.ts";
 import { RowStore } from "../src/rows/row-store.ts";
 
 /** Few frames and short segments, so that a small store meets every limit. */
 export const SMALL = { memoryBytes: 16 * 4096, segmentBytes: 64 << 10 };
+
+/**
+ * A page cache that holds all data of a test. The deep tier has the default size, whose allocation
+ * starts a full garbage collection at most opens.
+ */
+export const ROOMY_CACHE = { memoryBytes: fixtureSize(8, 128) << 20 };
 
 export function newStorage(seed = 1): SimStorage {
   return new SimStorage({ random: createRandom(seed) });

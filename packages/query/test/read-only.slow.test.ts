@@ -20,9 +20,10 @@ import { restoreCopy } from "@kvs/txn";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type OpenOptions, fileKeyProvider, open } from "../wiring/index.ts";
 import { openEngine } from "../src/engine/open/open-database.ts";
+import { ROOMY_CACHE } from "./fixture.ts";
 
-const SMALL: OpenOptions = { segmentBytes: 1 << 16 };
-const READ_ONLY: OpenOptions = { readOnly: true };
+const SMALL: OpenOptions = { ...ROOMY_CACHE, segmentBytes: 1 << 16 };
+const READ_ONLY: OpenOptions = { ...ROOMY_CACHE, readOnly: true };
 
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "kvs-read-only-"));

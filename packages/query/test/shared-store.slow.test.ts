@@ -14,8 +14,9 @@ import { createNodeEnvironment, newMasterKeyLine } from "@kvs/node/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type OpenOptions, fileKeyProvider, open } from "../wiring/index.ts";
 import { openEngine } from "../src/engine/open/open-database.ts";
+import { ROOMY_CACHE } from "./fixture.ts";
 
-const SMALL: OpenOptions = { segmentBytes: 1 << 16 };
+const SMALL: OpenOptions = { ...ROOMY_CACHE, segmentBytes: 1 << 16 };
 
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "kvs-shared-"));

@@ -8,12 +8,14 @@ import {
 } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { openDatabase } from "../../src/index.ts";
 import { Planner } from "../../src/plans/planner.ts";
-import { newStorage } from "../fixture.ts";
+import { ROOMY_CACHE, newStorage } from "../fixture.ts";
 
 const ID = new ObjectId("0123456789abcdef01234567");
 const VALUES = [0, -0, 1, 1.5, -7, 2 ** 53, "", "a", "A", "a\0", "é", "x".repeat(250), true, ID];
+const ROUNDS = fixtureSize(90, 300);
 
 interface Fixture {
   readonly database: HostedDatabase;
@@ -35,6 +37,7 @@ function withThings<T>(
     };
     const trace = { isEnabled: () => true, event };
     const database = await openDatabase(Object.assign(given, { slowQueryMs: 0, trace }), "data", {
+      ...ROOMY_CACHE,
       shortcutsOff,
     });
     const things = database.collection<DocumentObject>("things");
@@ -69,7 +72,7 @@ test.each([
       await things.createIndex(key, options);
       await things.insertMany(Array.from({ length: 400 }, (_, n) => ({ _id: n, n, a: draw() })));
       let plannedCount = 0;
-      for (let round = 0; round < 300; round++) {
+      for (let round = 0; round < ROUNDS; round++) {
         const _id = random.below(400);
         if (random.chance(0.1)) await things.deleteOne({ _id });
         else await things.updateOne({ _id }, { $set: { a: draw() } });
@@ -88,7 +91,7 @@ test.each([
     expect(on.outcomes).toEqual(off.outcomes);
     expect(off.plannedCount).toBe(off.outcomes.length);
     expect(on.plannedCount).toBeGreaterThan(0); // two values have more than 32 matches
-    expect(on.plannedCount).toBeLessThan(100);
+    expect(on.plannedCount).toBeLessThan(ROUNDS / 3);
   },
 );
 

@@ -8,7 +8,7 @@ import {
 import { createRandom, isKvsError, pick } from "@kvs/env/internal";
 import type { Collection, FindQuery, HostedDatabase, IndexOptions } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { encodeToken } from "../../src/execution/page-token.ts";
 import { parseCollation } from "../../src/language/collation/collation.ts";
 import { compareDocuments } from "../../src/language/sort/sort-key.ts";
@@ -66,52 +66,54 @@ function unless(code: RegExp): (error: unknown) => undefined {
   };
 }
 
-test.each(seeds(6))("pages equal a plain sort while indexes come and go, seed %i", (seed) =>
-  withThings(async (things) => {
-    const random = createRandom(seed);
-    const generated = new Generated(random);
-    await things.insertMany(Array.from({ length: 30 }, (_, at) => generated.document(at)));
-    for (let round = 0; round < 6; round++) {
-      const { fields, options } = round === 5 ? generated.wildcardIndex() : generated.index();
-      let name: string | undefined;
-      const toggle = async (): Promise<void> => {
-        if (name !== undefined)
-          name = void (await things.dropIndex(name).catch(unless(/^INDEX_|^BAD/u)));
-        else name = await things.createIndex(fields, options).catch(unless(/^INDEX_/u));
-      };
-      await toggle();
-      const paths = [...new Set(fields.map(([path]) => (path.endsWith("$**") ? "a" : path)))];
-      for (let left = 6; left > 0; left--) {
-        const drawn = generated.query(paths);
-        const [first, from] = [paths[0]!, random.below(paths.length)];
-        const sorted = paths.slice(from, from + 1 + random.below(3));
-        const filters = [
-          {},
-          { [first]: { $in: [null, 1, "a"] } },
-          { $or: [{ [first]: null }, { [first]: { $gte: 0 }, c: { $ne: 1 } }] },
-        ];
-        const query: FindQuery = {
-          ...drawn,
-          ...(random.chance(0.7) && { filter: pick(random, filters) }),
-          ...(random.chance(0.7) && {
-            sort: sorted.map((path) => [path, pick(random, [1, -1] as const)] as const),
-          }),
-          ...(options.collation && { collation }),
-          projection: random.chance(0.5) ? { _id: 1 } : {},
-          skip: 0,
-          limit: 1 + random.below(6),
+test.each(seeds(fixtureSize(2, 6)))(
+  "pages equal a plain sort while indexes come and go, seed %i",
+  (seed) =>
+    withThings(async (things) => {
+      const random = createRandom(seed);
+      const generated = new Generated(random);
+      await things.insertMany(Array.from({ length: 30 }, (_, at) => generated.document(at)));
+      for (let round = 0; round < 6; round++) {
+        const { fields, options } = round === 5 ? generated.wildcardIndex() : generated.index();
+        let name: string | undefined;
+        const toggle = async (): Promise<void> => {
+          if (name !== undefined)
+            name = void (await things.dropIndex(name).catch(unless(/^INDEX_|^BAD/u)));
+          else name = await things.createIndex(fields, options).catch(unless(/^INDEX_/u));
         };
-        const wanted = await plainOrders(things, query).catch(unless(/PARALLEL_ARRAYS/u));
-        if (wanted === undefined) continue;
+        await toggle();
+        const paths = [...new Set(fields.map(([path]) => (path.endsWith("$**") ? "a" : path)))];
+        for (let left = 6; left > 0; left--) {
+          const drawn = generated.query(paths);
+          const [first, from] = [paths[0]!, random.below(paths.length)];
+          const sorted = paths.slice(from, from + 1 + random.below(3));
+          const filters = [
+            {},
+            { [first]: { $in: [null, 1, "a"] } },
+            { $or: [{ [first]: null }, { [first]: { $gte: 0 }, c: { $ne: 1 } }] },
+          ];
+          const query: FindQuery = {
+            ...drawn,
+            ...(random.chance(0.7) && { filter: pick(random, filters) }),
+            ...(random.chance(0.7) && {
+              sort: sorted.map((path) => [path, pick(random, [1, -1] as const)] as const),
+            }),
+            ...(options.collation && { collation }),
+            projection: random.chance(0.5) ? { _id: 1 } : {},
+            skip: 0,
+            limit: 1 + random.below(6),
+          };
+          const wanted = await plainOrders(things, query).catch(unless(/PARALLEL_ARRAYS/u));
+          if (wanted === undefined) continue;
 
-        const found = await walk(things, query, async () => random.chance(0.03) && toggle());
+          const found = await walk(things, query, async () => random.chance(0.03) && toggle());
 
-        expect(wanted, inspect({ query, fields, options }, { depth: 9 })).toContainEqual(
-          idsOf(found),
-        );
+          expect(wanted, inspect({ query, fields, options }, { depth: 9 })).toContainEqual(
+            idsOf(found),
+          );
+        }
       }
-    }
-  }),
+    }),
 );
 
 const ROWS = Array.from({ length: 400 }, (_, at) => {

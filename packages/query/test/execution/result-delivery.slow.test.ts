@@ -10,7 +10,7 @@ import {
 } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { openDatabase } from "../../src/index.ts";
 import { newStorage } from "../fixture.ts";
 
@@ -106,7 +106,7 @@ test.for([false, true])(
     withThings(insertionOrder, async (executor) => {
       for (const seed of seeds(1)) {
         const random = createRandom(seed);
-        for (let round = 0; round < repeats(60); round++) {
+        for (let round = 0; round < repeats(fixtureSize(18, 60)); round++) {
           const query = {
             filter: FILTERS[round % FILTERS.length],
             projection: pick(random, PROJECTIONS),

@@ -11,7 +11,7 @@ import { noTestHooks, shortcutsOf } from "@kvs/env/internal";
 import { type IndexDefinition } from "@kvs/protocol";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import { repeats } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { COMPARED_MEMBERS_MAX } from "../../src/indexes/document-difference.ts";
 import { IndexChanges, flagKeys } from "../../src/indexes/index-changes.ts";
 import { compileIndex } from "../../src/indexes/index-definition.ts";
@@ -177,7 +177,7 @@ test("the mutations of an update turn all entries of the old document into those
       expect(old.entries).toEqual(fresh.entries);
       expect([...fresh.flags].filter((flag) => !old.flags.has(flag))).toEqual([]);
     }),
-    { numRuns: repeats(1200) },
+    { numRuns: repeats(fixtureSize(400, 1200)) },
   );
 });
 

@@ -9,8 +9,9 @@ import {
 } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { describe, expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { openDatabase } from "../../src/index.ts";
-import { newStorage } from "../fixture.ts";
+import { ROOMY_CACHE, newStorage } from "../fixture.ts";
 
 const SHORTCUTS = ["unordered-scan", "sort-by-position", "filter-first"];
 const COUNT = 3000;
@@ -52,10 +53,12 @@ function find(things: Fixture["things"], query: FindQuery): Promise<unknown[]> {
     .then(numbersOf);
 }
 
-describe.each([
+const VARIANTS: [string, string[]][] = [
   ["with shortcuts", []],
   ["without shortcuts", SHORTCUTS],
-])("%s", (_, shortcutsOff: string[]) => {
+];
+
+describe.each(VARIANTS.slice(0, fixtureSize(1, 2)))("%s", (_, shortcutsOff: string[]) => {
   function withThings(
     body: (fixture: Fixture) => Promise<void>,
     sequenceOf = (n: number): number => n + 1,
@@ -64,7 +67,7 @@ describe.each([
     const hooks = { probe: (state: string) => void taken.add(state) };
     return new InstantWorld(newStorage(), { answers: "in-turn", hooks }).run(
       async (environment) => {
-        const database = await openDatabase(environment, "data", { shortcutsOff });
+        const database = await openDatabase(environment, "data", { ...ROOMY_CACHE, shortcutsOff });
         await database.createCollection("things", { insertionOrder: true });
         const documents = thingsOf(createRandom(1));
         const sequences = documents.map(({ n }) => sequenceOf(n));

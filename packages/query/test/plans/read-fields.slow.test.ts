@@ -2,7 +2,7 @@ import { inspect } from "node:util";
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { type Collection, type Database } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { newStorage, withDatabase } from "../fixture.ts";
 
 type Things = Collection<object>;
@@ -163,8 +163,9 @@ const VALUES = [
   [{ x: 0 }, { x: 1 }],
 ];
 const IDS = [0, 1, "two", "three"];
+const ROUNDS = fixtureSize(200, 400);
 
-test.each(Array.from({ length: repeats(4) }, (_, at) => at + 1))(
+test.each(Array.from({ length: repeats(fixtureSize(2, 4)) }, (_, at) => at + 1))(
   "a query whose validation passes gives the same answer at the commit, seed %i",
   (seed) =>
     withDatabase(newStorage(), async (database) => {
@@ -175,7 +176,7 @@ test.each(Array.from({ length: repeats(4) }, (_, at) => at + 1))(
       await things.createIndex({ c: 1 }, { sparse: true });
       let passedCount = 0;
 
-      for (let round = 0; round < 400; round++) {
+      for (let round = 0; round < ROUNDS; round++) {
         const [query, read] = drawRead(random);
         let before = "";
         const isCommitted = await commits(
@@ -191,7 +192,7 @@ test.each(Array.from({ length: repeats(4) }, (_, at) => at + 1))(
         expect(await answerOf(read(things)), inspect(query, { depth: 9 })).toBe(before);
       }
 
-      expect(passedCount).toBeGreaterThan(200);
+      expect(passedCount).toBeGreaterThan(ROUNDS / 2);
     }),
 );
 

@@ -3,13 +3,13 @@ import { MemoryBudget, type Random, createRandom, pick } from "@kvs/env/internal
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type DatabaseEngine } from "../../src/engine/database-engine.ts";
 import { openEngine } from "../../src/engine/open/open-database.ts";
 import { summaryOf } from "../../src/plans/describe-plan.ts";
 import { Planner } from "../../src/plans/planner.ts";
 import { Reader } from "../engine/live/reader.ts";
-import { newStorage } from "../fixture.ts";
+import { ROOMY_CACHE, newStorage } from "../fixture.ts";
 
 type Things = Collection<DocumentObject>;
 
@@ -27,7 +27,11 @@ function withWorld(
 ): Promise<void> {
   return new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
     const environment = Object.assign(given, { sortMemory });
-    const { engine } = await openEngine(environment, { path: "data", historyMs: 60_000 });
+    const { engine } = await openEngine(environment, {
+      path: "data",
+      ...ROOMY_CACHE,
+      historyMs: 60_000,
+    });
     const database = engine.database("app");
     await body({ things: database.collection("things"), database, engine });
   });
@@ -300,7 +304,7 @@ test.each(seeds(2))("merged branches and seeks give what a scan gives, seed %i",
     await own.deleteMany({ _id: { $lt: 30, $gte: 0 } });
     let mergedCount = 0;
 
-    for (let round = 0; round < 40; round++) {
+    for (let round = 0; round < fixtureSize(16, 40); round++) {
       const [source, query] = [round % 4 === 0 ? own : things, drawQuery(random)];
       const scan = { ...query, hint: { $natural: 1 } } as const;
       const keysOf = (documents: DocumentObject[]): unknown[] =>

@@ -3,6 +3,7 @@ import { type TraceFields, createRandom, sleep } from "@kvs/env";
 import { Encoded, type ExecutorDatabase, aggregateRequest } from "@kvs/protocol/internal";
 import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../../tools/toolchain/seeds.ts";
 import { checkIndexes } from "../../../src/engine/inspect/check-indexes.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { newStorage } from "../../fixture.ts";
@@ -120,7 +121,7 @@ test("during a rebuild, users see one ready index, and $near finds what they wri
     await expectRebuilt(program);
   }));
 
-test.each([1, 2, 3])(
+test.each([1, 2, 3].slice(0, fixtureSize(1, 3)))(
   "a rebuild ends although the power fails again and again, seed %i",
   async (seed) => {
     const storage = newStorage(seed);

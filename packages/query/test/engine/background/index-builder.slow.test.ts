@@ -2,6 +2,7 @@ import { compareBytes, encodeValueKey } from "@kvs/codec";
 import { KvsError, type Random, createRandom, isKvsError, sleep } from "@kvs/env";
 import { BatchReader, MAIN_TREE, type Store } from "@kvs/txn/internal";
 import { expect, test, vi } from "vitest";
+import { fixtureSize } from "../../../../../tools/toolchain/seeds.ts";
 import { FIRST_SPACE, keyOfRow, rowKey, rowRange, spaceOfRow } from "../../../src/rows/rows.ts";
 import { progressKey } from "../../../src/indexes/index-rows.ts";
 import { collect, newStorage } from "../../fixture.ts";
@@ -56,7 +57,7 @@ async function writeSomething({ database, things }: Opened, random: Random): Pro
   }
 }
 
-test.each([1, 2, 3])(
+test.each([1, 2, 3].slice(0, fixtureSize(1, 3)))(
   "indexes that are built while all kinds of writes go on hold what a scan gives, seed %i",
   (seed) =>
     withThings(
@@ -724,7 +725,7 @@ test("a unique build does not index the old key of a twin that a transaction has
     await expectIndexesWhole(store);
   }));
 
-test.each([1, 2, 3, 4])(
+test.each([1, 2, 3, 4].slice(0, fixtureSize(2, 4)))(
   "a unique build succeeds while documents pass keys around, seed %i",
   (seed) =>
     withShortSlices(async ({ things, database, store }) => {

@@ -2,11 +2,12 @@ import { type Environment, sleep } from "@kvs/env";
 import { type DocumentRules, type HostedDatabase, type LiveResult } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { fixtureSize } from "../../../../../tools/toolchain/seeds.ts";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { LiveCollection } from "../../../src/engine/live/live-collection.ts";
 import { LiveQuery } from "../../../src/engine/live/live-query.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";
-import { newStorage } from "../../fixture.ts";
+import { ROOMY_CACHE, newStorage } from "../../fixture.ts";
 import { Reader } from "./reader.ts";
 
 const RULES: DocumentRules = {
@@ -14,6 +15,7 @@ const RULES: DocumentRules = {
   read: { team: { $in: "$$teams" } },
 };
 const [ADA, BOB] = [{ claims: { sub: "ada" } }, { claims: { sub: "bob" } }];
+const TRANSFERS = fixtureSize(45, 150);
 
 interface World {
   readonly db: HostedDatabase;
@@ -24,7 +26,7 @@ interface World {
 /** Ada and Bob are in the team red, which has the task `paint` of the collection `c`. The task `plan` is hidden from them. */
 function withTeams(body: (world: World) => Promise<void>): Promise<void> {
   return new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
-    const { engine } = await openEngine(environment, { path: "data" });
+    const { engine } = await openEngine(environment, { path: "data", ...ROOMY_CACHE });
     const db = engine.database("app");
     await db
       .collection("members")
@@ -63,7 +65,7 @@ test.for([
     const reader = isRuled ? db.as(ADA.claims) : db;
     const find = (name: string) => reader.collection<{ n: number }>(name).find({ filter });
     const transfers = async (): Promise<void> => {
-      for (let count = 0; count < 150; count++) {
+      for (let count = 0; count < TRANSFERS; count++) {
         await db.transaction(async (tx) => {
           await tx.collection("a").updateOne({}, { $inc: { n: -1 } });
           await tx.collection("b").updateOne({}, { $inc: { n: 1 } });
@@ -79,7 +81,7 @@ test.for([
     for await (const { a, b } of reader.live({ a: find("a"), b: find("b") })) {
       sums.push(a.documents[0]!.n + b.documents[0]!.n);
       expect(a.version).toBe(b.version);
-      if (b.documents[0]!.n === 150) break;
+      if (b.documents[0]!.n === TRANSFERS) break;
     }
     await writing;
 

@@ -5,7 +5,7 @@ import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";
-import { newStorage } from "../../fixture.ts";
+import { ROOMY_CACHE, newStorage } from "../../fixture.ts";
 import { Reader } from "./reader.ts";
 
 interface World {
@@ -21,7 +21,7 @@ interface World {
 function withWorld(body: (world: World) => Promise<void>, memory?: MemoryBudget): Promise<void> {
   return new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
     const environment = memory === undefined ? given : Object.assign(given, { memory });
-    const { engine } = await openEngine(environment, { path: "data" });
+    const { engine } = await openEngine(environment, { path: "data", ...ROOMY_CACHE });
     const database = engine.database("app");
     await database.createCollection("c");
     const follow = async (query: FindQuery, collection?: string): Promise<Reader> => {

@@ -13,7 +13,7 @@ import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim/internal
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";
-import { newStorage } from "../../fixture.ts";
+import { ROOMY_CACHE, newStorage } from "../../fixture.ts";
 import { errorOf, track, watchedSignal } from "../link.ts";
 import { Reader } from "./reader.ts";
 
@@ -39,12 +39,12 @@ function withWorld(body: (world: World) => Promise<void>): Promise<void> {
     operation === "readAt" ? delays.shift() : undefined;
   const world = new InstantWorld(newStorage(), { answers: "in-turn", disk: { onCall } });
   return world.run(async (environment) => {
-    const first = await openEngine(environment, { path: "data" });
+    const first = await openEngine(environment, { path: "data", ...ROOMY_CACHE });
     const ballast = { _id: "ballast", bytes: new Uint8Array(BALLAST_BYTES) };
     for (const name of ["c", "cold"])
       await first.engine.database("app").documents(name).insertOne(ballast);
     await first.close();
-    const { engine } = await openEngine(environment, { path: "data" });
+    const { engine } = await openEngine(environment, { path: "data", ...ROOMY_CACHE });
     const db = engine.database("app");
     for (const name of ["c", "cold"]) await db.collection(name).get("absent"); // caches the keys
     await body({

@@ -4,6 +4,7 @@ import { type HostedDatabase } from "@kvs/protocol";
 import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { Store } from "@kvs/txn";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../../tools/toolchain/seeds.ts";
 import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { openDatabase } from "../../../src/index.ts";
 import { newStorage } from "../../fixture.ts";
@@ -79,7 +80,7 @@ test.each(["closed", "killed"] as const)(
     await withFolder(storage, { onCall }, ({ kv }) => kv.put("new", 1));
 
     const outcomes = new Set<boolean>();
-    for (const image of images) {
+    for (const image of images.filter((_, at) => at % fixtureSize(5, 1) === 0)) {
       outcomes.add(await opensInFirstRelease(image));
       await withFolder(image, {}, async ({ kv }, store) => {
         expect([store.format, await kv.get("2"), await store.check()]).toEqual([25, VALUE, []]);
@@ -95,7 +96,7 @@ test("if the page file is full from any disk call on, a folder opens, deletes, a
   await withFolder(old.clone(), { onCall: () => void callCount++ }, () => Promise.resolve());
 
   const formats = new Set<number>();
-  for (let from = 0; from <= callCount; from++) {
+  for (let from = 0; from <= callCount; from += fixtureSize(3, 1)) {
     const storage = old.clone();
     let isFull = true;
     const onCall = ({ index, operation, path }: DiskCall): DiskVerdict | undefined =>

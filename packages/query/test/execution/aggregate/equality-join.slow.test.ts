@@ -10,6 +10,7 @@ import {
 } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
+import { fixtureSize } from "../../../../../tools/toolchain/seeds.ts";
 import { PipelineQuery } from "../../../src/execution/aggregate/pipeline-query.ts";
 import { openDatabase } from "../../../src/index.ts";
 import { newStorage } from "../../fixture.ts";
@@ -151,7 +152,7 @@ function drawPipeline(random: Random): object[] {
   ];
 }
 
-test.each(times(8, (n) => n + 1))(
+test.each(times(fixtureSize(4, 8), (n) => n + 1))(
   "a join gives the same results with the shortcut, seed %i",
   async (seed) => {
     const play = (isOn: boolean): Promise<{ pipeline: object[]; found: unknown }[]> =>
@@ -164,7 +165,7 @@ test.each(times(8, (n) => n + 1))(
         await customers.insertMany(drawDocuments(random, 90));
         if (seed % 2 === 0) await customers.createIndex("key");
         const outcomes = [];
-        for (const pipeline of times(40, () => drawPipeline(random))) {
+        for (const pipeline of times(fixtureSize(20, 40), () => drawPipeline(random))) {
           const collation = random.chance(0.1) && { collation: { locale: "en", strength: 2 } };
           const options = { let: { constant: 5 }, exact: true, ...collation };
           const found = orders.aggregate(pipeline, options).toArray();

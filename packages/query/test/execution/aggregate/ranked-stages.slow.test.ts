@@ -11,7 +11,7 @@ import {
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 import { openDatabase } from "../../../src/index.ts";
-import { newStorage } from "../../fixture.ts";
+import { ROOMY_CACHE, newStorage } from "../../fixture.ts";
 
 const $search = { searchBox: { query: "whale" } };
 const $vectorSearch = { queryVector: [0], limit: 5 };
@@ -29,7 +29,7 @@ async function withThings(body: (place: Place) => Promise<void>): Promise<void> 
   await new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
     const memory = new MemoryBudget(256 << 20);
     const given = Object.assign(environment, { memory, slowQueryMs: 0 });
-    const database = await openDatabase(given, "data");
+    const database = await openDatabase(given, "data", ROOMY_CACHE);
     const things = database.collection<object, number>("things");
     await things.insertMany(
       Array.from({ length: 300 }, (_, n) => ({ _id: n, text: "whale", v: [n], n, odd: n % 2 })),

@@ -4,7 +4,7 @@ import { type DocumentObject, encodeDocument } from "@kvs/codec";
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { type Collection, type HostedDatabase, type IndexOrder } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../../../tools/toolchain/seeds.ts";
 import { rewriteStages } from "../../../src/execution/aggregate/rewrite-stages.ts";
 import { givenStages } from "../../../src/execution/aggregate/stage.ts";
 import { newStorage, withDatabase } from "../../fixture.ts";
@@ -206,7 +206,7 @@ async function forEachSeed(
   documents: number,
   body: (twins: Twins) => Promise<void>,
 ): Promise<void> {
-  for (const seed of seeds(3)) {
+  for (const seed of seeds(fixtureSize(1, 3))) {
     await withDatabase(newStorage(), async (database) => {
       const twins = new Twins(database, seed);
       await twins.fill(documents);

@@ -6,6 +6,7 @@ import { openEngine } from "../../../src/engine/open/open-database.ts";
 import { generationOf, stateKey } from "../../../src/indexes/packed/pending-rows.ts";
 import { type Opened, type Things, catalogOf } from "../fixture.ts";
 import { pendingRowCount } from "../packed/fixture.ts";
+import { ROOMY_CACHE } from "../../fixture.ts";
 
 export type VectorRun = Omit<Opened, "log">;
 export type Similarity = "cosine" | "dotProduct" | "euclidean";
@@ -30,7 +31,7 @@ export async function withVectors<T>(
   });
   try {
     return await world.run(async (environment) => {
-      const { engine, store } = await openEngine(environment, { path: "data" });
+      const { engine, store } = await openEngine(environment, { ...ROOMY_CACHE, path: "data" });
       const database = engine.database("default");
       return body({ things: database.collection("things"), database, engine, store, environment });
     });

@@ -1,5 +1,6 @@
 import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../../tools/toolchain/seeds.ts";
 import { newStorage } from "../../fixture.ts";
 import type { Things } from "../fixture.ts";
 import {
@@ -86,7 +87,7 @@ test("a built index reaches its recall with a part of its lists, with and withou
 test("on average over its builds, an index reaches its recall with a filter on an unindexed field", async () => {
   const all = clustered(createRandom(1), 0);
   const inGroup = all.filter(({ group }) => group === 19);
-  const seeds = [1, 2, 3, 4, 5];
+  const seeds = [1, 2, 3, 4, 5].slice(0, fixtureSize(2, 5));
   let sum = 0;
 
   for (const seed of seeds) {

@@ -4,7 +4,7 @@ import { type Random, createRandom, isKvsError, pick } from "@kvs/env/internal";
 import { ExecutorCollection, hostedExecutor } from "@kvs/protocol/internal";
 import { InstantWorld } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
-import { repeats, seeds } from "../../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats, seeds } from "../../../../../tools/toolchain/seeds.ts";
 import { GroupTable } from "../../../src/execution/aggregate/group.ts";
 import { PipelineRun } from "../../../src/execution/aggregate/pipeline-run.ts";
 import { openDatabase } from "../../../src/index.ts";
@@ -144,7 +144,9 @@ test.each(seeds(1))(
   async (seed) => {
     const random = createRandom(seed);
     const documents = drawDocuments(random);
-    const requests = Array.from({ length: repeats(200) }, () => drawRequest(random));
+    const requests = Array.from({ length: repeats(fixtureSize(60, 200)) }, () =>
+      drawRequest(random),
+    );
     const answersOf = async (things: Things): Promise<unknown[]> => {
       const answers = [];
       for (const request of requests)
