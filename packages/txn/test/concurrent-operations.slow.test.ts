@@ -1,7 +1,7 @@
 import { type Environment, createRandom, isKvsError, yieldTurn } from "@kvs/env/internal";
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { type Mutation, type Store } from "../src/index.ts";
 import { copyOf, restoreInto } from "./copy-fixture.ts";
@@ -187,7 +187,7 @@ test("copies, checkpoints, compactions, loads, rotations, scans and writers at o
       storage,
       async (store, environment) => {
         life = new Life(store, environment);
-        await life.run(seed, 40, seed % 3 === 0);
+        await life.run(seed, fixtureSize(16, 40), seed % 3 === 0);
         copies.push(...life.copies);
       },
       { store: OPTIONS, world: { answers: "in-turn", disk: { onCall } } },

@@ -1,6 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store, type StoreOptions } from "../src/index.ts";
 import { bytes, contentOf, del, newStorage, put, withStore } from "./fixture.ts";
 import { SEALED } from "./sealed-fixture.ts";
@@ -66,7 +67,7 @@ function workload(seed: number): { rows: Mutation[]; changes: Mutation[] } {
   const rows = Array.from({ length: 300 }, (_, at) =>
     put(`key ${String(at).padStart(4, "0")}`, value(at)),
   );
-  const changes = Array.from({ length: 800 }, (_, at) =>
+  const changes = Array.from({ length: fixtureSize(250, 800) }, (_, at) =>
     random.chance(0.2) ? del(key()) : put(key(), value(at)),
   );
   return { rows, changes };

@@ -2,6 +2,7 @@ import { type Clock, type Environment, createRandom, isKvsError, sleep } from "@
 import { type DiskCall, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store } from "../src/index.ts";
 import { bytes, contentOf, del, expectSound, newStorage, put, withStore } from "./fixture.ts";
 
@@ -278,7 +279,8 @@ async function live(store: Store, fails: (error: unknown) => void): Promise<void
 for (const code of ["DISK_FULL", "DISK_TOO_MANY_FILES"] as const) {
   test(`${code} at every n-th operation, in batches, checkpoints and recovery: refused or done, and the store goes on`, async () => {
     let refusals = 0;
-    for (let failing = 0; ; failing++) {
+    const stride = code === "DISK_FULL" ? fixtureSize(5, 1) : 1;
+    for (let failing = 0; ; failing += stride) {
       const storage = newStorage();
       let calls = 0;
       let hasFailed = false;

@@ -1,12 +1,13 @@
 import { type Environment, sleep } from "@kvs/env/internal";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { dropSpace } from "../src/base/space-drop.ts";
 import { type Mutation, Store, type StoreOptions } from "../src/index.ts";
 import { bytes, contentOf, del, encodedAsIs, put } from "./fixture.ts";
 
 const READ_MS = 2;
-const ROWS = 1200;
+const ROWS = fixtureSize(400, 1200);
 const OPTIONS = { path: "store", memoryBytes: 8 << 20, segmentBytes: 1 << 20 };
 
 /** The key of a row. Rows in the order of their numbers are scattered over the leaves. */
@@ -124,7 +125,7 @@ test("a replicated store reads the leaves of the batches that it expects", async
 
 test("the vacuum reads the tails of deleted values together", async () => {
   const { depth } = await measure(2500, async (store, { clock }) => {
-    await store.batch(Array.from({ length: 300 }, (_, at) => del(keyOf(3 * at))));
+    await store.batch(Array.from({ length: ROWS / 4 }, (_, at) => del(keyOf(3 * at))));
     await sleep(clock, 5000);
   });
 

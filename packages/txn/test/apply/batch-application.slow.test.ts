@@ -1,7 +1,7 @@
 import { createRandom, pick } from "@kvs/env/internal";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import { MAIN_TREE } from "../../src/base/batch-format.ts";
 import {
   bytes,
@@ -32,7 +32,7 @@ test.each([40, 4096])(
     await withStore(
       storage,
       async (store) => {
-        for (let round = 0; round < repeats(20); round++) {
+        for (let round = 0; round < repeats(fixtureSize(10, 20)); round++) {
           const keys = Array.from(
             { length: 1 + random.below(400) },
             () => `key ${random.below(3000)}`,
@@ -94,7 +94,7 @@ test.each([12, 40, 4096])(
       storage,
       async (store) => {
         const trees = [MAIN_TREE, await store.openTree("other")];
-        for (let round = 0; round < 20; round++) {
+        for (let round = 0; round < fixtureSize(8, 20); round++) {
           const [first, step, turn] = [random.below(9000), 1 + random.below(4), random.below(900)];
           const mutations = Array.from({ length: 600 }, (_, at) =>
             draw(`key ${first + at * step}`, trees, Number(at > turn)),

@@ -1,6 +1,7 @@
 import { createRandom, sleep, writeFullyAt } from "@kvs/env/internal";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { BatchReader } from "../../src/base/batch-format.ts";
 import { type Store, type StoreOptions, type Timestamp } from "../../src/index.ts";
 import { bytes, contentOf, newStorage, put, text, withStore } from "../fixture.ts";
@@ -103,7 +104,7 @@ test("after a power cut at any write, the stream has exactly the commits that th
   );
 
   expect(images.length).toBeGreaterThan(15);
-  for (const image of images) {
+  for (const image of images.filter((_, at) => at % fixtureSize(3, 1) === 0)) {
     await withStream(image, async (store) => {
       expect(await streamed(store, startTs!)).toEqual(await contentOf(store));
       await write(store, "later", 2);

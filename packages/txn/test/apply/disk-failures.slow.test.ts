@@ -2,12 +2,13 @@ import { type DiskErrorCode, isKvsError } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store } from "../../src/index.ts";
 import { contentOf, expectSound, newStorage, put, withStore } from "../fixture.ts";
 
 const BATCHES = 6;
 /** Calls tried, spread over all. */
-const TRIES = 12;
+const TRIES = fixtureSize(5, 12);
 
 /** Rows over many leaves, one of them with pages of its own. */
 function batchOf(number: number): Mutation[] {

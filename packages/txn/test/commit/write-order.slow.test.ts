@@ -2,7 +2,7 @@ import { compareBytes } from "@kvs/codec";
 import { type Environment, type KvsError, TurnBudget, createRandom, sleep } from "@kvs/env";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store } from "../../src/index.ts";
 import { UNORDERED } from "../../src/commit/autocommit-write.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
@@ -186,7 +186,7 @@ async function answerOf(
 }
 
 test("whatever the log does, after a crash a key holds what the answers allow", async () => {
-  for (const seed of seeds(10)) {
+  for (const seed of seeds(fixtureSize(4, 10))) {
     const random = createRandom(seed);
     const storage = newStorage(seed);
     let code: "DISK_FULL" | "DISK_IO" | undefined = undefined;
@@ -325,40 +325,42 @@ test("a commit does not overtake a write whose keys are still looked for", () =>
     expect((await first)! < version).toBe(true);
   }));
 
-test.each(seeds(6))("all end that wait for each other in every way (seed %i)", (seed) =>
-  withTransactions(async (parts) => {
-    const { transactions, environment } = parts;
-    const random = createRandom(seed);
-    const key = (): string => `key-${random.below(4)}`;
-    let added = 0;
-    const clients = Array.from({ length: 12 }, async (_, client) => {
-      for (let step = 0; step < 40; step++) {
-        if (random.chance(0.3)) await sleep(environment.clock, random.below(5));
-        if (client % 3 !== 0) {
-          await Promise.all([increment(parts, key()), increment(parts, key())]);
-          added += 2;
-          continue;
-        }
-        const tx = transactions.begin(random.chance(0.5) ? { mode: "optimistic" } : {});
-        try {
-          for (const name of [key(), key()]) {
-            const found = await tx.get(bytes(name));
-            await tx.put(bytes(name), bytes(String(Number(text(found ?? bytes("0"))) + 1)));
+test.each(seeds(fixtureSize(2, 6)))(
+  "all end that wait for each other in every way (seed %i)",
+  (seed) =>
+    withTransactions(async (parts) => {
+      const { transactions, environment } = parts;
+      const random = createRandom(seed);
+      const key = (): string => `key-${random.below(4)}`;
+      let added = 0;
+      const clients = Array.from({ length: 12 }, async (_, client) => {
+        for (let step = 0; step < 40; step++) {
+          if (random.chance(0.3)) await sleep(environment.clock, random.below(5));
+          if (client % 3 !== 0) {
+            await Promise.all([increment(parts, key()), increment(parts, key())]);
+            added += 2;
+            continue;
           }
-          await tx.commit();
-          added += 2;
-        } catch (error) {
-          expect(error).toEqual(codeIs((error as { code: string }).code));
-          expect(error).toMatchObject({ retryable: true, outcome: "none" });
+          const tx = transactions.begin(random.chance(0.5) ? { mode: "optimistic" } : {});
+          try {
+            for (const name of [key(), key()]) {
+              const found = await tx.get(bytes(name));
+              await tx.put(bytes(name), bytes(String(Number(text(found ?? bytes("0"))) + 1)));
+            }
+            await tx.commit();
+            added += 2;
+          } catch (error) {
+            expect(error).toEqual(codeIs((error as { code: string }).code));
+            expect(error).toMatchObject({ retryable: true, outcome: "none" });
+          }
         }
-      }
-    });
-    await Promise.all(clients);
+      });
+      await Promise.all(clients);
 
-    let sum = 0;
-    for await (const { value } of parts.store.scan()) sum += Number(text(value));
-    expect(sum).toBe(added);
-  }),
+      let sum = 0;
+      for await (const { value } of parts.store.scan()) sum += Number(text(value));
+      expect(sum).toBe(added);
+    }),
 );
 
 const LONG_VALUE: Uint8Array = new Uint8Array((1 << 20) + 1).fill(7);

@@ -3,7 +3,7 @@ import { createRandom, isKvsError, sleep } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test, vi } from "vitest";
 
-import { repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { FRAME_PAGES, readFrames } from "../../src/copies/hot-copy-format.ts";
 import { writeCopy } from "../../src/copies/hot-copy.ts";
 import { type Store, restoreCopy } from "../../src/index.ts";
@@ -101,7 +101,7 @@ async function* each(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
 }
 
 test("a copy made while writers go on holds a prefix with all that was answered before", async () => {
-  for (const seed of seeds(2)) {
+  for (const seed of seeds(fixtureSize(1, 2))) {
     const { low, high, before, after } = await copyWhileWriting(seed);
     expect(low).toBe(high); // both rows of a batch, or none
     expect(low).toBeGreaterThanOrEqual(before);

@@ -9,6 +9,7 @@ import {
 import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { copyOf } from "../copy-fixture.ts";
 import { contentOf, expectSound, newStorage, put, withStore } from "../fixture.ts";
 import { SEALED, sing } from "../sealed-fixture.ts";
@@ -124,7 +125,7 @@ test("a rotation that meets a disk that fails leaves a store that can be read, a
     { code: "DISK_FULL", hits: ({ operation }) => space.includes(operation) },
   ];
   for (const fault of faults) {
-    for (let failing = 0; ; failing += 2) {
+    for (let failing = 0; ; failing += fixtureSize(7, 2)) {
       const storage = made.clone();
       if (!(await rotateWithFault(storage, fault, failing, content))) break;
       for (const image of [storage.clone(), storage.worstCase()]) {

@@ -2,6 +2,7 @@ import { type DiskErrorCode, createRandom, yieldTurn } from "@kvs/env/internal";
 import { type DiskCall, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { type Store } from "../../src/index.ts";
 import { contentOf, del, expectSound, newStorage, put, withStore } from "../fixture.ts";
 
@@ -76,10 +77,11 @@ test("a compaction that meets an unreadable page leaves no page taken, and may b
   let failing = 0;
   const isRead = ({ operation, path }: DiskCall): boolean =>
     operation === "readAt" && path.endsWith("pages.kvs");
-  for (; ; failing += 2) {
+  const stride = fixtureSize(9, 2);
+  for (; ; failing += stride) {
     if (!(await compactWithFault(storage.clone(), failing, "DISK_IO", isRead))) break;
   }
-  expect(failing).toBeGreaterThan(5);
+  expect(failing / stride).toBeGreaterThan(2);
 });
 
 test("on a full disk a compaction makes itself the log that it needs, and writers go on behind it", async () => {

@@ -1,7 +1,7 @@
 import { type Random, createRandom, isKvsError, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 
-import { seeds } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../../tools/toolchain/seeds.ts";
 import { dropSpace, spacePrefix } from "../../src/base/space-drop.ts";
 import { type Store } from "../../src/index.ts";
 import {
@@ -62,7 +62,7 @@ test("freeing scattered values reads their leaves, but not their full shared pag
   ));
 
 test("freeing survives crashes, compactions and writes that reuse its pages and pieces", async () => {
-  for (const seed of seeds(3)) {
+  for (const seed of seeds(fixtureSize(1, 3))) {
     const random = createRandom(seed);
     const storage = newStorage(seed);
     const drawValues = (length: number): string[] =>

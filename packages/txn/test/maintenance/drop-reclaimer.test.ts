@@ -3,6 +3,7 @@ import { type Clock, createRandom, isKvsError, sleep } from "@kvs/env";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { encodeBatch } from "../../src/base/batch-format.ts";
 import { dropSpace, spacePrefix } from "../../src/base/space-drop.ts";
 import { type Mutation, type ScanOptions, type Store } from "../../src/index.ts";
@@ -125,7 +126,7 @@ test.each([4, 1024])("freeing with %i frames keeps the neighbours' rows and piec
   withStore(
     newStorage(),
     async (store, { clock }) => {
-      await fill(store, [BEFORE, DROPPED, AFTER], 60, MIXED_LENGTHS);
+      await fill(store, [BEFORE, DROPPED, AFTER], fixtureSize(20, 60), MIXED_LENGTHS);
       const rows = Object.entries(await contentOf(store));
       const { dataBytes } = store.stats();
 
@@ -146,7 +147,7 @@ test("freeing gives back every page of a deep tree, and logs little for each", (
     async (store, { clock }) => {
       await fill(store, [BEFORE, AFTER], 1);
       const empty = store.stats();
-      await fill(store, [DROPPED], 2500, [900]);
+      await fill(store, [DROPPED], fixtureSize(800, 2500), [900]);
       await store.checkpoint();
       const full = store.stats();
 
@@ -211,7 +212,7 @@ test("a dropped space that exceeds the history's limit is freed before the windo
 
 test("a full disk accepts a drop with its other rows, and gets its space back", () =>
   withStore(
-    new SimStorage({ random: createRandom(1), totalBytes: 4 << 20 }),
+    new SimStorage({ random: createRandom(1), totalBytes: fixtureSize(2, 4) << 20 }),
     async (store) => {
       const filling = fill(store, [DROPPED], 3000, [2100]);
       await expect(filling).rejects.toSatisfy((error) =>

@@ -2,6 +2,7 @@ import { createRandom, sleep, yieldTurn } from "@kvs/env/internal";
 import { SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { type Store } from "../../src/index.ts";
 import { type ValueParts } from "../../src/trees/scan.ts";
 import { bytes, contentOf, del, newStorage, put, text, withStore } from "../fixture.ts";
@@ -272,7 +273,7 @@ test("the recovery of an uncommitted batch removes its pieces, and keeps the oth
     { world: { disk: { onCall } } },
   );
 
-  for (const image of images.filter((_, at) => at % 32 === 0)) {
+  for (const image of images.filter((_, at) => at % fixtureSize(97, 32) === 0)) {
     await withStore(image, async (store) => {
       expect([kept, { ...kept, ...lost }]).toContainEqual(await contentOf(store));
     });

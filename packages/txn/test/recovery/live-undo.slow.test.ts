@@ -2,6 +2,7 @@ import { type DiskErrorCode, sleep } from "@kvs/env";
 import { type DiskCall, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { type Mutation, type Store } from "../../src/index.ts";
 import {
   bytes,
@@ -36,12 +37,13 @@ async function fill(store: Store): Promise<void> {
 
 /** Calls `attempt` with the number of the read that is to fail, until none fails any more. */
 async function forEachRead(
+  stride: number,
   attempt: (
     fails: (call: DiskCall) => Verdict | undefined,
     arm: (isArmed: boolean) => void,
   ) => Promise<void>,
 ): Promise<number> {
-  for (let failing = 0; ; failing++) {
+  for (let failing = 0; ; failing += stride) {
     let reads = -1;
     let hasFailed = false;
     const fails = (call: DiskCall): Verdict | undefined => {
@@ -65,7 +67,7 @@ async function failEveryRead(): Promise<{ count: number; undone: number }> {
     await fill(store);
     await store.close();
   });
-  const count = await forEachRead(async (onCall, arm) => {
+  const count = await forEachRead(fixtureSize(3, 1), async (onCall, arm) => {
     const storage = filled.clone();
     await withStore(
       storage,
@@ -100,7 +102,7 @@ async function failEveryRead(): Promise<{ count: number; undone: number }> {
 test("a batch that meets an unreadable page half way is taken back at once, and the store lives on", async () => {
   const { count, undone } = await failEveryRead();
   expect(count).toBeGreaterThan(10);
-  expect(undone).toBeGreaterThan(10);
+  expect(undone).toBeGreaterThan(fixtureSize(3, 10));
 });
 
 test("a tree that is half made is taken back at once", async () => {
@@ -112,7 +114,7 @@ test("a tree that is half made is taken back at once", async () => {
     await store.close();
   });
   let failures = 0;
-  await forEachRead(async (onCall, arm) => {
+  await forEachRead(1, async (onCall, arm) => {
     await withStore(
       filled.clone(),
       async (store) => {
@@ -190,6 +192,7 @@ async function imagesOfUndo(): Promise<{
 
 async function expectNoTrace(images: readonly SimStorage[], before: object): Promise<void> {
   for (const [at, image] of images.entries()) {
+    if (at % fixtureSize(5, 1) !== 0) continue;
     try {
       await withStore(image, async (store) => {
         const { after: _, ...content } = await contentOf(store);

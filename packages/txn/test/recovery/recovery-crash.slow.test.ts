@@ -3,6 +3,7 @@ import { type DiskCall, InstantWorld, type SimStorage } from "@kvs/sim/internal"
 import { Wal } from "@kvs/wal";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { RECORD_COMPENSATION, RECORD_MINI } from "../../src/log/engine-record.ts";
 import { type Mutation, type RecoveryProgress, Store } from "../../src/index.ts";
 import {
@@ -17,8 +18,8 @@ import {
   withStore,
 } from "../fixture.ts";
 
-/** Every second call: the images before and after it differ in one write. */
-const STRIDE = 2;
+/** The deep tier tries every second call: the images before and after it differ in one write. */
+const STRIDE = fixtureSize(7, 2);
 
 /** Rows that share records, deletes, and values with pages of their own. */
 function bigBatch(): Mutation[] {
@@ -220,7 +221,7 @@ test("a batch larger than the cache is on disk in part before it commits; a cras
   let isWatched = false;
   let calls = 0;
   const onCall = (): undefined => {
-    if (isWatched && ++calls % 7 === 0) images.push(storage.worstCase());
+    if (isWatched && ++calls % fixtureSize(17, 7) === 0) images.push(storage.worstCase());
   };
   const contents = await withStore(
     storage,
@@ -237,7 +238,7 @@ test("a batch larger than the cache is on disk in part before it commits; a cras
     },
     { store, world: { disk: { onCall } } },
   );
-  expect(images.length).toBeGreaterThan(30);
+  expect(images.length).toBeGreaterThan(fixtureSize(12, 30));
   for (const image of images) {
     await withStore(
       image,

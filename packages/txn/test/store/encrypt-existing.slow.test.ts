@@ -3,6 +3,7 @@ import { Pager } from "@kvs/pager";
 import { type DiskCall, type DiskVerdict, InstantWorld, type SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { KeyRing, type Store, type StoreOptions } from "../../src/index.ts";
 import { storePaths } from "../../src/base/store-files.ts";
 import { copyOf, restoreInto } from "../copy-fixture.ts";
@@ -102,7 +103,9 @@ test.each(["close", "kill"] as const)(
 
     expect(filesWithPlainText(storage.worstCase())).toEqual([]);
     expect(images.length).toBeGreaterThan(100);
-    for (const image of images) await expectEncrypted({ storage: image, content });
+    // The stride shares no factor with the number of crash modes.
+    for (const image of images.filter((_, at) => at % fixtureSize(7, 1) === 0))
+      await expectEncrypted({ storage: image, content });
   },
 );
 

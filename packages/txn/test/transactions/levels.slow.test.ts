@@ -1,7 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { type Anomaly, checkTransactions, isForbidden } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 
 import { type Isolation } from "../../src/isolation/transaction-options.ts";
 import { newStorage, withStore } from "../fixture.ts";
@@ -50,22 +50,25 @@ const forbidden = (
 ): string[] => anomalies.filter((anomaly) => isForbidden(anomaly, level)).map(({ text }) => text);
 
 test("serializable transactions show no anomaly, real time included", async () => {
-  const { anomalies, committed, conflicts, leftovers } = await judge("serializable", repeats(40));
+  const { anomalies, committed, conflicts, leftovers } = await judge(
+    "serializable",
+    repeats(fixtureSize(15, 40)),
+  );
   expect(forbidden(anomalies, "strict-serializable")).toEqual([]);
-  expect(committed).toBeGreaterThan(800);
-  expect(conflicts).toBeGreaterThan(100);
+  expect(committed).toBeGreaterThan(fixtureSize(300, 800));
+  expect(conflicts).toBeGreaterThan(fixtureSize(38, 100));
   expect(leftovers).toEqual([]);
 });
 
 test("snapshot transactions show write skew, and nothing worse", async () => {
-  const { anomalies, leftovers } = await judge("snapshot", repeats(30));
+  const { anomalies, leftovers } = await judge("snapshot", repeats(fixtureSize(10, 30)));
   expect(forbidden(anomalies, "snapshot")).toEqual([]);
   expect(anomalies.map(({ type }) => type)).toContain("write-skew");
   expect(leftovers).toEqual([]);
 });
 
 test("read-committed transactions show what they may, and neither dirty writes nor dirty reads", async () => {
-  const { anomalies, leftovers } = await judge("read-committed", repeats(30));
+  const { anomalies, leftovers } = await judge("read-committed", repeats(fixtureSize(10, 30)));
   expect(forbidden(anomalies, "read-committed")).toEqual([]);
   const types = anomalies.map(({ type }) => type);
   for (const type of ["unrepeatable-read", "lost-update", "G-single"])
