@@ -1,6 +1,6 @@
 import { isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { chaos, powerCuts } from "./driver-chaos.ts";
 import { text } from "./counter.ts";
@@ -13,7 +13,7 @@ test(
   "clusters of drivers keep all promises under crashes, partitions and pauses, and heal",
   async () => {
     let reads = 0;
-    for (const seed of seeds(4)) {
+    for (const seed of seeds(fixtureSize(2, 4))) {
       const world = await chaos({ seed });
       expect(world.violations, `seed ${seed}\n${world.describe()}`).toEqual([]);
       expect(world.failures, `seed ${seed}`).toEqual([]);
@@ -69,7 +69,7 @@ async function cutOff(cut: "deaf" | "mute" | "both", seed: number) {
 }
 
 test("a leader that hears nobody any more, and is heard, names its successor", async () => {
-  for (const seed of seeds(10)) {
+  for (const seed of seeds(fixtureSize(4, 10))) {
     const { world, old, outcome } = await cutOff("deaf", seed);
     await world.runUntil("its caller is told", () => outcome.error !== undefined);
     // Nobody has to wait out its silence: that would take 150 ms and more.
@@ -85,7 +85,7 @@ test.each([
 ] as const)(
   "a leader that is cut off ($cut) steps down, and tells who waits for it",
   async ({ cut, withinMs }) => {
-    for (const seed of seeds(10)) {
+    for (const seed of seeds(fixtureSize(4, 10))) {
       const { world, old, outcome } = await cutOff(cut, seed);
       await world.runUntil("its caller is told", () => outcome.error !== undefined, withinMs);
       expect(isKvsError(outcome.error, "RAFT_UNDECIDED") && outcome.error.outcome).toBe("unknown");

@@ -1,6 +1,6 @@
 /** Groups at the default settings, on slow disks, slow links and processes that pause. All times are simulated. */
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { type DriverWorld, type WorldOptions } from "./driver-world.ts";
 import { expectSound, others, started } from "./started-world.ts";
@@ -85,7 +85,7 @@ test.each([
   { nodes: 3, syncMs: 2000 },
   { nodes: 7, syncMs: 400 },
 ])("$nodes nodes with syncs of $syncMs ms replace a dead leader", async ({ nodes, syncMs }) => {
-  for (const seed of seeds(5)) {
+  for (const seed of seeds(fixtureSize(2, 5))) {
     const world = await calm({ seed, nodes });
     slowDisks(world, syncMs);
     await write(world, 3 * syncMs);
@@ -98,7 +98,7 @@ test.each([
 });
 
 test("idle nodes that do not know yet that their disks are slow elect a leader", async () => {
-  for (const seed of seeds(5)) {
+  for (const seed of seeds(fixtureSize(2, 5))) {
     const world = await calm({ seed, nodes: 5 });
     slowDisks(world, 1000);
 
@@ -111,7 +111,7 @@ test("idle nodes that do not know yet that their disks are slow elect a leader",
 test.each([true, false])(
   "a fast node waits for a slow disk's vote if preVote is %s",
   async (preVote) => {
-    for (const seed of seeds(5)) {
+    for (const seed of seeds(fixtureSize(2, 5))) {
       const world = await calm({ seed, settings: { preVote } });
       slowDisks(world, 2000, [(world.leader!.id % 3) + 1]);
 
@@ -143,7 +143,7 @@ test.each([
   { pauseMs: 350, periodMs: 1000 },
   { pauseMs: 350, periodMs: 5000 },
 ])("pauses of $pauseMs in every $periodMs ms cost two elections at most", async (pauses) => {
-  for (const seed of seeds(3)) {
+  for (const seed of seeds(fixtureSize(1, 3))) {
     const world = await calm({ seed });
 
     const count = 90_000 / pauses.periodMs; // longer than a node remembers delays
@@ -157,7 +157,7 @@ test.each([
   { pauseMs: 650, periodMs: 1000 },
   { pauseMs: 2000, periodMs: 2300 },
 ])("elections end if each leader pauses for $pauseMs in every $periodMs ms", async (pauses) => {
-  for (const seed of seeds(3)) {
+  for (const seed of seeds(fixtureSize(1, 3))) {
     const world = await calm({ seed });
 
     await pauseLeaders(world, { ...pauses, count: 20 });
@@ -203,7 +203,7 @@ test("a killed leader is replaced quickly, however far the timeout has grown", a
 });
 
 test("leaders that freeze one after the other are each replaced within a second", async () => {
-  for (const seed of seeds(3)) {
+  for (const seed of seeds(fixtureSize(1, 3))) {
     const world = await calm({ seed });
     for (let round = 0; round < 20; round++) {
       expect(await freezeLeader(world)).toBeLessThan(800);
@@ -228,7 +228,7 @@ test("a follower returns from partitions with the configured timeout", async () 
 });
 
 test("without pre-votes, a long partition does not delay the election after it", async () => {
-  for (const seed of seeds(5)) {
+  for (const seed of seeds(fixtureSize(2, 5))) {
     const world = await calm({ seed, settings: { preVote: false } });
     world.simulation.network.partition([["n1"], ["n2"], ["n3"]]);
     await world.run(20_000);

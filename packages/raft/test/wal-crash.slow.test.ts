@@ -1,7 +1,7 @@
 import { AssertionFailure, createRandom, type Random } from "@kvs/env/internal";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 
 import { drawWrite, LogModel } from "../src/conformance/log-model.ts";
 import { LogReader } from "../src/conformance/log-store-conformance.ts";
@@ -140,6 +140,11 @@ async function imagesOfLife(options: RunOptions): Promise<{ images: Image[]; hea
   return { images, head };
 }
 
+/** The stride shares no factor with the three samples of a disk call. */
+function thinned(images: readonly Image[]): Image[] {
+  return images.filter((_, at) => at % fixtureSize(5, 1) === 0);
+}
+
 function* samples(storage: SimStorage, random: Random): Iterable<SimStorage> {
   yield storage.worstCase();
   yield storage.sampleCrashImage(random);
@@ -153,7 +158,7 @@ test(
     let pruned = 0;
     for (const seed of seeds(6)) {
       const { images, head } = await imagesOfLife({ seed, steps: 150, sample: samples });
-      for (const image of images) await checkImage(image);
+      for (const image of thinned(images)) await checkImage(image);
       count += images.length;
       if (head > 0) pruned++;
     }
@@ -169,7 +174,7 @@ test(
     let moved = 0;
     for (let seed = 101; seed <= 102; seed++) {
       const { images, head } = await imagesOfLife({ seed, steps: LONG_LIFE, sample: samples });
-      for (const image of images.slice(-600)) {
+      for (const image of thinned(images.slice(-600))) {
         await checkImage(image);
       }
       if (head > 30_000) moved++;
@@ -188,7 +193,7 @@ test(
       sample: (storage) => storage.crashImages({ lastSectors: 5 }),
     });
     expect(images.length).toBeGreaterThan(200);
-    for (const image of images) await checkImage(image);
+    for (const image of thinned(images)) await checkImage(image);
   },
   TIMEOUT_MS,
 );

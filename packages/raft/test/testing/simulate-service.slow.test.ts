@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { type Random } from "@kvs/env";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { refusal } from "../../src/service/service-error.ts";
 import { type MachineContext, simulateService } from "../../src/testing/index.ts";
 
@@ -125,7 +126,7 @@ describe("simulateService accepts a machine", () => {
       }),
     ],
   ])("%s", async ([, change]) => {
-    await simulate(change, { seeds: 3 });
+    await simulate(change, { seeds: fixtureSize(1, 3) });
   });
 
   test("while a test has fake timers", async () => {
@@ -283,7 +284,7 @@ describe("simulateService, with a machine in SQLite,", () => {
       createMachine,
       createCommand,
       disposeMachine: ({ db }) => (db.close(), open.delete(db)),
-      seeds: 3,
+      seeds: bug === undefined ? fixtureSize(1, 3) : 3,
     });
     return { done, open };
   }
