@@ -1,7 +1,7 @@
 import { type Random, createRandom, pick } from "@kvs/env/internal";
 import { type SimStorage, forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { repeats } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { type Wal, type WalOptions } from "../src/index.ts";
 import { newStorage, openWal, payloadOf } from "./fixture.ts";
@@ -48,7 +48,7 @@ test(
     });
 
     expect(images.length).toBeGreaterThan(1000);
-    for (const { storage, expectation } of images) {
+    for (const { storage, expectation } of images.filter((_, at) => at % fixtureSize(7, 1) === 0)) {
       await checkImage(storage, expectation, OPTIONS);
     }
   },
@@ -66,7 +66,7 @@ test(
 
     let checked = 0;
     for (const [at, { storage, expectation }] of images.entries()) {
-      if (at % 4 !== 0) continue; // the neighbours are much alike
+      if (at % fixtureSize(17, 4) !== 0) continue; // the neighbours are much alike
       const again: SimStorage[] = [];
       const onCall = (): undefined => {
         again.push(...storage.crashImages({ lastSectors: 1 }), storage.sampleCrashImage(random));
@@ -80,7 +80,7 @@ test(
       await checkImage(storage.worstCase(), recovered, OPTIONS);
       checked += again.length;
     }
-    expect(checked).toBeGreaterThan(500);
+    expect(checked).toBeGreaterThan(fixtureSize(120, 500));
   },
   TIMEOUT_MS,
 );
@@ -88,9 +88,12 @@ test(
 test(
   "a log survives random appends, syncs, truncations and crashes",
   async () => {
-    await forEachSeedAsync({ seeds: repeats(80), size: 60 }, async ({ random, size }) => {
-      await new Life(random).run(size);
-    });
+    await forEachSeedAsync(
+      { seeds: repeats(fixtureSize(30, 80)), size: 60 },
+      async ({ random, size }) => {
+        await new Life(random).run(size);
+      },
+    );
   },
   TIMEOUT_MS,
 );

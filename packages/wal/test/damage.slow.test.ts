@@ -3,10 +3,14 @@ import { createRandom } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type WalRecord } from "../src/index.ts";
+import { FRAGMENT_HEADER_BYTES } from "../src/record-format.ts";
+import { SEGMENT_HEADER_BYTES } from "../src/segment-format.ts";
 import { newStorage, openWal, payloadOf, readAll, walError } from "./fixture.ts";
 
 const FIRST = "log/00000000000000000000.wal";
+const SEGMENT_BYTES = 1024;
 
 interface Written {
   readonly storage: SimStorage;
@@ -18,7 +22,7 @@ interface Written {
 /** A log of three segments, one record a group, one record over two segments, all acknowledged. */
 async function writeLog(): Promise<Written> {
   const storage = newStorage();
-  const wal = await openWal(storage, { segmentBytes: 1024 });
+  const wal = await openWal(storage, { segmentBytes: SEGMENT_BYTES });
   let lastGroup = 0;
   for (let index = 0; index < 13; index++) {
     lastGroup = wal.endLsn;
@@ -26,7 +30,7 @@ async function writeLog(): Promise<Written> {
     await wal.sync();
   }
   await wal.close();
-  const records = await readAll(await openWal(storage, { segmentBytes: 1024 }));
+  const records = await readAll(await openWal(storage, { segmentBytes: SEGMENT_BYTES }));
   expect(records.length).toBe(13);
   return { storage, records, lastGroup };
 }
@@ -34,12 +38,21 @@ async function writeLog(): Promise<Written> {
 /** What is left: where the log ends, and the records up to the first damage a reader meets. */
 async function readDamaged(storage: SimStorage): Promise<readonly WalRecord[] | "damaged"> {
   try {
-    const wal = await openWal(storage, { segmentBytes: 1024 });
+    const wal = await openWal(storage, { segmentBytes: SEGMENT_BYTES });
     return await readAll(wal);
   } catch (error) {
     expect(error).toEqual(walError("WAL_DAMAGED"));
     return "damaged";
   }
+}
+
+/** Whether the byte at a position of the log is flipped. Headers are tried whole, and payloads with a stride. */
+function isTried(position: number, records: readonly WalRecord[]): boolean {
+  return (
+    position % fixtureSize(17, 1) === 0 ||
+    position % SEGMENT_BYTES < SEGMENT_HEADER_BYTES + FRAGMENT_HEADER_BYTES ||
+    records.some(({ start }) => position >= start && position < start + FRAGMENT_HEADER_BYTES)
+  );
 }
 
 for (const [name, pattern] of [
@@ -49,11 +62,15 @@ for (const [name, pattern] of [
   test(`${name} of any byte flipped is damage, or cuts only the last group`, async () => {
     const { storage, records, lastGroup } = await writeLog();
     const kept = records.filter(({ lsn }) => lsn <= lastGroup);
+    const countTried = (from: number, to: number): number =>
+      Array.from({ length: to - from }).filter((_, at) => isTried(from + at, records)).length;
     let damagedCount = 0;
     let cutCount = 0;
     for (const path of storage.files()) {
       const bytes = storage.readFile(path);
+      const base = Number(/\d+/.exec(path)![0]);
       for (const [at, byte] of bytes.entries()) {
+        if (!isTried(base + at, records)) continue;
         const image = storage.clone();
         image.overwrite(path, at, Uint8Array.of(byte ^ pattern));
         const found = await readDamaged(image);
@@ -66,8 +83,8 @@ for (const [name, pattern] of [
       }
     }
     // Everything but the last group, its segment's header, and the zeros behind the end.
-    expect(damagedCount).toBeGreaterThan(lastGroup - 3 * 64);
-    expect(cutCount).toBeGreaterThanOrEqual(records.at(-1)!.lsn - lastGroup);
+    expect(damagedCount).toBeGreaterThan(countTried(0, lastGroup) - 3 * 64);
+    expect(cutCount).toBeGreaterThanOrEqual(countTried(lastGroup, records.at(-1)!.lsn));
   });
 }
 
@@ -88,7 +105,7 @@ test("a torn tail is cut, and the log goes on behind it", async () => {
 
 test("a damaged middle is refused, with file, offset, expected and found", async () => {
   const storage = newStorage();
-  const before = await openWal(storage, { segmentBytes: 1024 });
+  const before = await openWal(storage, { segmentBytes: SEGMENT_BYTES });
   for (let index = 0; index < 5; index++) before.append(1, payloadOf(index, 448));
   await before.close();
   const records = await readAll(await openWal(storage));
@@ -135,7 +152,7 @@ test("damage in the last segment is refused at open, for a later record proves i
 
 test("a segment that had begun proves that the one before was durable to its end", async () => {
   const storage = newStorage();
-  const wal = await openWal(storage, { segmentBytes: 1024 });
+  const wal = await openWal(storage, { segmentBytes: SEGMENT_BYTES });
   // One group over two segments, whose second record begins in the first and ends in the second.
   wal.append(1, payloadOf(1, 500));
   wal.append(2, payloadOf(2, 900));
@@ -169,7 +186,7 @@ test("an absent log that should hold something is damaged, not new", async () =>
 
 test("a log that begins after a position to read from is damaged", async () => {
   const storage = newStorage();
-  const wal = await openWal(storage, { segmentBytes: 1024 });
+  const wal = await openWal(storage, { segmentBytes: SEGMENT_BYTES });
   for (let index = 0; index < 10; index++) wal.append(1, payloadOf(index, 400));
   await wal.sync();
   await wal.truncateBefore(wal.endLsn);
@@ -196,7 +213,11 @@ test("a missing, a shortened and a foreign segment are damage", async () => {
   headless.overwrite(FIRST, 0, new Uint8Array(64));
   await expect(openWal(headless)).rejects.toEqual(walError("WAL_DAMAGED"));
   const other = newStorage(2);
-  const foreign = await openWal(other, { segmentBytes: 1024 }, { random: createRandom(99) });
+  const foreign = await openWal(
+    other,
+    { segmentBytes: SEGMENT_BYTES },
+    { random: createRandom(99) },
+  );
   for (let index = 0; index < 4; index++) foreign.append(1, payloadOf(index, 500));
   await foreign.close();
   const mixed = storage.clone();

@@ -1,7 +1,7 @@
 import { type Random, isKvsError, pick } from "@kvs/env/internal";
 import { type SimStorage, forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { repeats } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../tools/toolchain/seeds.ts";
 
 import { type DurableRecord, type Wal, type WalOptions } from "../src/index.ts";
 import { collect, newStorage, openWal, payloadOf } from "./fixture.ts";
@@ -80,26 +80,29 @@ test(
   "across power cuts, a follower that resumes from next gets each acknowledged record once, in order",
   async () => {
     let deliveredCount = 0;
-    await forEachSeedAsync({ seeds: repeats(60), size: 6 }, async ({ random, size }) => {
-      const options = pickOptions(random);
-      let storage = newStorage(random.nextUint32());
-      let state: OutboxState = { acknowledged: [], delivered: [] };
+    await forEachSeedAsync(
+      { seeds: repeats(fixtureSize(20, 60)), size: 6 },
+      async ({ random, size }) => {
+        const options = pickOptions(random);
+        let storage = newStorage(random.nextUint32());
+        let state: OutboxState = { acknowledged: [], delivered: [] };
 
-      for (let life = 0; life < size; life++) {
-        const start = { storage, state, firstId: life * 100_000 };
-        ({ storage, state } = await runUntilCrash(start, options, random));
-        const wal = await openWal(storage.clone(), options);
-        const all = await collect(wal.records());
-        expect([await wal.first(), await wal.last()]).toEqual([all[0], all.at(-1)]);
-        const rest = await collect(wal.records({ from: state.delivered.at(-1)?.next }));
+        for (let life = 0; life < size; life++) {
+          const start = { storage, state, firstId: life * 100_000 };
+          ({ storage, state } = await runUntilCrash(start, options, random));
+          const wal = await openWal(storage.clone(), options);
+          const all = await collect(wal.records());
+          expect([await wal.first(), await wal.last()]).toEqual([all[0], all.at(-1)]);
+          const rest = await collect(wal.records({ from: state.delivered.at(-1)?.next }));
 
-        const ids = [...state.delivered, ...rest].map(idOf);
-        expect(ids).toEqual([...new Set(ids)].toSorted((a, b) => a - b));
-        expect(state.acknowledged.filter((id) => !ids.includes(id))).toEqual([]);
-      }
-      deliveredCount += state.delivered.length;
-    });
-    expect(deliveredCount).toBeGreaterThan(1000);
+          const ids = [...state.delivered, ...rest].map(idOf);
+          expect(ids).toEqual([...new Set(ids)].toSorted((a, b) => a - b));
+          expect(state.acknowledged.filter((id) => !ids.includes(id))).toEqual([]);
+        }
+        deliveredCount += state.delivered.length;
+      },
+    );
+    expect(deliveredCount).toBeGreaterThan(fixtureSize(333, 1000));
   },
   TIMEOUT_MS,
 );
@@ -124,30 +127,33 @@ test(
   "under random truncateAfter calls, a follower either fails with WAL_DISCARDED or mirrors the log",
   async () => {
     let restartCount = 0;
-    await forEachSeedAsync({ seeds: repeats(60), size: 25 }, async ({ random, size }) => {
-      const wal = await openWal(newStorage(), pickOptions(random), { random });
-      const seen: DurableRecord[] = [];
-      const mirroring = mirror(wal, seen, random);
-      const ends = [wal.endLsn];
+    await forEachSeedAsync(
+      { seeds: repeats(fixtureSize(20, 60)), size: 25 },
+      async ({ random, size }) => {
+        const wal = await openWal(newStorage(), pickOptions(random), { random });
+        const seen: DurableRecord[] = [];
+        const mirroring = mirror(wal, seen, random);
+        const ends = [wal.endLsn];
 
-      for (let id = 0; id < size; id++) {
-        await wal.write(payloadOf(id, 4 + random.below(1500)));
-        ends.push(wal.endLsn);
-        if (!random.chance(0.3)) continue;
-        ends.length = 1 + random.below(ends.length);
-        const [last] = await Promise.all([wal.last(), wal.truncateAfter(ends.at(-1)!)]);
-        expect(last?.next ?? ends[0]).toBe(ends.at(-1));
-      }
-      await wal.write(payloadOf(size, 4));
-      const expected = await collect(wal.records());
-      const hasCaughtUp = (): boolean => seen.length > 0 && idOf(seen.at(-1)!) === size;
-      while (!hasCaughtUp()) await Promise.race([mirroring, new Promise(setImmediate)]);
-      await wal.close();
+        for (let id = 0; id < size; id++) {
+          await wal.write(payloadOf(id, 4 + random.below(1500)));
+          ends.push(wal.endLsn);
+          if (!random.chance(0.3)) continue;
+          ends.length = 1 + random.below(ends.length);
+          const [last] = await Promise.all([wal.last(), wal.truncateAfter(ends.at(-1)!)]);
+          expect(last?.next ?? ends[0]).toBe(ends.at(-1));
+        }
+        await wal.write(payloadOf(size, 4));
+        const expected = await collect(wal.records());
+        const hasCaughtUp = (): boolean => seen.length > 0 && idOf(seen.at(-1)!) === size;
+        while (!hasCaughtUp()) await Promise.race([mirroring, new Promise(setImmediate)]);
+        await wal.close();
 
-      expect(seen).toEqual(expected);
-      restartCount += await mirroring;
-    });
-    expect(restartCount).toBeGreaterThan(20);
+        expect(seen).toEqual(expected);
+        restartCount += await mirroring;
+      },
+    );
+    expect(restartCount).toBeGreaterThan(fixtureSize(7, 20));
   },
   TIMEOUT_MS,
 );

@@ -2,6 +2,7 @@ import { type DiskErrorCode, createRandom, isKvsError } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type Wal, type WalOptions } from "../src/index.ts";
 import { openWal, payloadOf } from "./fixture.ts";
 import { LogModel, checkImage, checkLog } from "./log-model.ts";
@@ -55,7 +56,12 @@ for (const { name, verdictOf, isLasting } of CASES) {
   for (const cacheAfterFailedSync of ["new", "old"] as const) {
     test(`the n-th disk call meets ${name}, for every n: nothing acknowledged is lost (${cacheAfterFailedSync} bytes after a failed sync)`, async () => {
       let faulted = 0;
-      for (let n = 0; ; n++) {
+      // With a stride, the two kinds of cache meet different calls.
+      for (
+        let n = cacheAfterFailedSync === "new" ? 0 : fixtureSize(1, 0);
+        ;
+        n += fixtureSize(3, 1)
+      ) {
         const random = createRandom(n);
         const storage = new SimStorage({ random, cacheAfterFailedSync });
         const model = new LogModel(ORIGIN);
@@ -155,7 +161,7 @@ test("power fails at any disk call of such an opening: nothing acknowledged is l
 test("power fails at any disk call of an opening without space: nothing acknowledged is lost", async () => {
   let crashed = 0;
   for (const n of [20, 30, 40, 44]) {
-    for (let call = 0; ; call++) {
+    for (let call = 0; ; call += fixtureSize(3, 1)) {
       const { storage, model } = await failAt(n);
       let calls = 0;
       const onCall = (at: DiskCall): DiskVerdict | undefined =>
@@ -170,7 +176,7 @@ test("power fails at any disk call of an opening without space: nothing acknowle
       }
     }
   }
-  expect(crashed).toBeGreaterThan(40);
+  expect(crashed).toBeGreaterThan(fixtureSize(13, 40));
 });
 
 /** A log whose n-th disk call failed, and with it its process. */

@@ -1,10 +1,14 @@
 import { createRandom } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { repeats } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../tools/toolchain/seeds.ts";
 
-import { sealFragment } from "../src/record-format.ts";
-import { decodeSegmentHeader, encodeSegmentHeader } from "../src/segment-format.ts";
+import { FRAGMENT_HEADER_BYTES, sealFragment } from "../src/record-format.ts";
+import {
+  SEGMENT_HEADER_BYTES,
+  decodeSegmentHeader,
+  encodeSegmentHeader,
+} from "../src/segment-format.ts";
 import { payloadOf } from "./fixture.ts";
 import { MemoryLog } from "./memory-log.ts";
 
@@ -47,7 +51,13 @@ test("a flipped bit anywhere in a fragment or a header ends the walk before it",
   const { fragments } = await filledLog().walk();
   const log = filledLog();
   for (const [base, bytes] of log.segments) {
+    const isInHeader = (at: number): boolean =>
+      at < SEGMENT_HEADER_BYTES ||
+      fragments.some(
+        ({ start }) => base + at >= start && base + at < start + FRAGMENT_HEADER_BYTES,
+      );
     for (let bit = 0; bit < bytes.length * 8; bit++) {
+      if (bit % fixtureSize(61, 1) !== 0 && !isInHeader(bit >>> 3)) continue;
       bytes[bit >>> 3]! ^= 1 << (bit & 7);
       const { fragments: found } = await log.walk();
       bytes[bit >>> 3]! ^= 1 << (bit & 7);

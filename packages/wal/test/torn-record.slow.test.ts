@@ -2,6 +2,7 @@ import { createRandom } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type Wal, type WalOptions } from "../src/index.ts";
 import { newStorage, openWal, payloadOf, readAll } from "./fixture.ts";
 import { TestKeys } from "./test-keys.ts";
@@ -41,7 +42,9 @@ test("a write torn inside one record, in any of its sectors, leaves the record w
     const { images, payload } = await imagesOfOneRecord(options, 8 * 512 - 40);
     expect(images.length).toBeGreaterThan(options.compression === undefined ? 250 : 40);
     let whole = 0;
-    for (const image of images) {
+    // The stride is odd, so that each sector is written in some images and lost in others.
+    const tried = images.filter((_, at) => at % fixtureSize(5, 1) === 0);
+    for (const image of tried) {
       const wal = await openWal(image, options);
       const records = await readAll(wal);
       expect(records[0]).toMatchObject({ kind: 1, payload: payloadOf(1, 100) });
@@ -52,7 +55,7 @@ test("a write torn inside one record, in any of its sectors, leaves the record w
       await appendAndReopen(wal, image, options);
     }
     expect(whole).toBeGreaterThan(0);
-    expect(whole).toBeLessThan(images.length);
+    expect(whole).toBeLessThan(tried.length);
   }
 });
 
