@@ -1,7 +1,7 @@
 import { KvsError, createRandom } from "@kvs/env";
 import { type DiskVerdict, forEachSeedAsync } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
-import { repeats } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../tools/toolchain/seeds.ts";
 import {
   PAGE_BITMAP,
   PAGE_BYTES,
@@ -76,6 +76,7 @@ test("every byte of a small page file flipped, header, bitmap, pages and free pa
   await made.writeHeader({ ...HEADER, regionCount: 1 });
   await made.close();
   for (let byte = 0; byte < 8 * PAGE_BYTES; byte += byte < 6 * PAGE_BYTES ? 1 : 64) {
+    if (!isTried(byte)) continue;
     const page = Math.floor(byte / PAGE_BYTES);
     const bit = 8 * byte + (byte % 8);
     world.storage.flipBit(PATH, bit);
@@ -85,6 +86,12 @@ test("every byte of a small page file flipped, header, bitmap, pages and free pa
     expect(outcome, `byte ${byte}`).toBe(page < 2 || page >= 6 ? "right" : "PAGER_CORRUPT_PAGE");
   }
 });
+
+/** Both ends of a page are tried whole. The stride between them is odd, so that it meets every bit of a byte. */
+function isTried(byte: number): boolean {
+  const offset = byte % PAGE_BYTES;
+  return offset < 128 || offset >= PAGE_BYTES - 8 || byte % fixtureSize(37, 1) === 0;
+}
 
 async function readEverything(world: World): Promise<string> {
   const pager = await openExisting(world.environment);
@@ -328,7 +335,7 @@ test("whichever disk call fails, once or from then on, answers are right or type
   expect(calls).toBeGreaterThan(60);
 
   const codes = new Set<string>();
-  for (let failing = 0; failing < calls; failing++) {
+  for (let failing = 0; failing < calls; failing += fixtureSize(3, 1)) {
     for (const verdict of VERDICTS) {
       for (const isOnce of [true, false]) {
         const world = makeWorld();
