@@ -3,7 +3,7 @@ import { type KvsError } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim/internal";
 import { timestampToMs } from "@kvs/txn/internal";
 import { describe, expect, test, vi } from "vitest";
-import { repeats } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../tools/toolchain/seeds.ts";
 import { type BackupWriter, type ObjectStore, listDeletions, verifyBackup } from "../src/index.ts";
 import { storeContents } from "../src/backup-source.ts";
 import { type MemoryObjectStore } from "../src/testing/index.ts";
@@ -206,7 +206,8 @@ describe("faults", () => {
   test("after a crash at any step of the log, a full backup, a gap or retention, the window is right and the backup goes on", async () => {
     const state = { hasDied: true };
     let step = 0;
-    for (; state.hasDied; step++) {
+    // The stride is odd, because steps before and after a change alternate.
+    for (; state.hasDied; step += fixtureSize(5, 1)) {
       state.hasDied = false;
       await withScene(async (scene) => {
         const options = { fullSchedule: 4000, retainMs: 1000, partBytes: 60_000 };
@@ -249,7 +250,7 @@ describe("faults", () => {
   });
 
   test("with lost, late and damaged answers and several writers at once, drawn moments equal the model", () =>
-    forEachSeedAsync({ seeds: repeats(6) }, ({ seed }) =>
+    forEachSeedAsync({ seeds: repeats(fixtureSize(2, 6)) }, ({ seed }) =>
       withScene(
         async (scene) => {
           const { random } = scene.environment;

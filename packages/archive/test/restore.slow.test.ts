@@ -3,6 +3,7 @@ import { CancelSource, type Environment, type KvsError, createRandom } from "@kv
 import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store, timestampToMs } from "@kvs/txn/internal";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import {
   type RestoreProgress,
   readRestoreWindow,
@@ -346,7 +347,8 @@ describe("an interrupted restore", () => {
     await new InstantWorld(storage, { disk: { onCall } }).run(restore);
 
     expect(images.length).toBeGreaterThan(30);
-    for (const image of [...images, storage.worstCase()]) {
+    const tried = images.filter((_, at) => at % fixtureSize(3, 1) === 0);
+    for (const image of [...tried, storage.worstCase()]) {
       await new InstantWorld(image).run(async (environment) => {
         if (!image.files().includes("new/pages.kvs")) await restore(environment);
         expect(await contentIn(environment, "new", keyProvider)).toEqual(content);
