@@ -5,6 +5,7 @@ import { cp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { ownersIn, tableNamesOf } from "../../src/disk/file-lock.ts";
 import { NodeDisk } from "../../src/disk/node-disk.ts";
 import { tempFolder } from "../temp-folder.ts";
@@ -112,7 +113,7 @@ test("a file that is no lock is refused and left as it is", async () => {
 
 test("another process is refused and told the owner; a killed owner's lock is free", async () => {
   const { disk, path } = await lockPath();
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < fixtureSize(1, 3); round++) {
     const holder = startHolder([path]);
     expect(await holder.line()).toBe("locked");
     const owner = isLinux ? holder.child.pid : undefined;
