@@ -1,6 +1,6 @@
 import type { Turns } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { repeats } from "../../../../tools/toolchain/seeds.ts";
+import { fixtureSize, repeats } from "../../../../tools/toolchain/seeds.ts";
 import {
   type AnalyzedDocument,
   type AnalyzedField,
@@ -16,7 +16,7 @@ import { matches } from "../../src/scoring/matches.ts";
 import { MapIndex, idOf, numberOf, randomOf, rowsOf } from "./index-fixture.ts";
 import { compareTerms, naiveScores } from "./naive-search.ts";
 
-const SEEDS = repeats(8);
+const SEEDS = repeats(fixtureSize(4, 8));
 const LETTERS = ["a", "b", "c", "é", "\uff21", "𝒳"];
 const FIELDS = ["body", "body", "body", "bodyé", "tag"];
 
