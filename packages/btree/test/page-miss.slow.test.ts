@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { createRandom } from "@kvs/env";
 import { type PageId, PageMiss } from "@kvs/pager/internal";
+import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { MemoryPages } from "./memory-pages.ts";
 import { TestTree, drawKey, drawValue, utf8 } from "./test-tree.ts";
 
@@ -64,7 +65,7 @@ test("a miss at any point of any operation changes nothing of the result", () =>
   expect(expected.seen.length).toBeGreaterThan(40);
   expect(expected.fetches).toBeGreaterThan(400);
 
-  for (let at = 0; at < expected.fetches; at++) {
+  for (let at = 0; at < expected.fetches; at += fixtureSize(5, 1)) {
     const outcome = play(at);
     expect(outcome.fetches).toBeGreaterThan(expected.fetches);
     expect(outcome.seen).toEqual(expected.seen);

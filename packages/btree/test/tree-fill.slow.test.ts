@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 import { type Random, createRandom } from "@kvs/env";
 import { NEWEST_VERSION, Probe } from "../src/probe.ts";
 import { TreeFill } from "../src/tree-fill.ts";
@@ -36,7 +36,7 @@ function grow(random: Random, options: MemoryPagesOptions, rows: number): [TestT
 }
 
 test("a filled tree is sound at each step, and has the rows that it had", async () => {
-  for (const seed of seeds(12)) {
+  for (const seed of seeds(fixtureSize(4, 12))) {
     const random = createRandom(seed);
     const frames = seed % 2 === 0 ? { frames: 4 } : {};
     const [tree, model] = grow(random, frames, 150 + 100 * (seed % 4));
@@ -66,7 +66,7 @@ test("leaves that random order left two thirds full are full afterwards, and a s
 });
 
 test("a separator that has no room in a full parent leaves the rows where they are", async () => {
-  for (const seed of seeds(12)) {
+  for (const seed of seeds(fixtureSize(4, 12))) {
     const random = createRandom(seed);
     const tree = new TestTree(new MemoryPages());
     for (let row = 0; row < 40; row++) {
@@ -82,7 +82,7 @@ test("a separator that has no room in a full parent leaves the rows where they a
 });
 
 test("rows may come and go between the steps", async () => {
-  for (const seed of seeds(6)) {
+  for (const seed of seeds(fixtureSize(2, 6))) {
     const random = createRandom(100 + seed);
     const [tree, model] = grow(random, {}, 600);
     const walk = new TreeFill(tree.state, tree.pages, tree.pages);

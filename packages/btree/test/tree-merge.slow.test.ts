@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createRandom, shuffle } from "@kvs/env/internal";
 import { type PageId } from "@kvs/pager";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 import { Descent } from "../src/descent.ts";
 import { positionsOf } from "../src/page-check.ts";
 import { childAt, entryCount, pageLevel, prefixLength, usedBytes } from "../src/tree-page.ts";
@@ -110,7 +110,7 @@ function expectNothingToMerge(tree: TestTree, id: PageId, parentId: PageId): voi
 
 test("after a removal the row's leaf could not be one with its neighbour", () => {
   let onlyChildren = 0;
-  for (const seed of seeds(15)) {
+  for (const seed of seeds(fixtureSize(5, 15))) {
     const random = createRandom(seed);
     const tree = new TestTree(new MemoryPages({ hasTwins: false }));
     const width = 100 + random.below(170);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type Random, createRandom, pick } from "@kvs/env/internal";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 import { MemoryPages, type MemoryPagesOptions } from "./memory-pages.ts";
 import { Model, TestTree, drawKey, drawValue, expectSameRows, visibleAt } from "./test-tree.ts";
 
@@ -96,17 +96,17 @@ function compareReads(random: Random, { tree, model, keys, version, horizon }: S
 }
 
 test("a small tree agrees with the model after every operation", async () => {
-  for (const seed of seeds(4)) {
+  for (const seed of seeds(fixtureSize(2, 4))) {
     await walk({ seed, steps: 150, checkEvery: 1, pages: { comparesAll: true } });
   }
 });
 
 test("a large tree agrees with the model", async () => {
-  for (const seed of seeds(3)) await walk({ seed, steps: 4000, checkEvery: 500 });
+  for (const seed of seeds(fixtureSize(1, 3))) await walk({ seed, steps: 4000, checkEvery: 500 });
 });
 
 test("a tree in four frames agrees with the model", async () => {
-  for (const seed of seeds(8)) {
+  for (const seed of seeds(fixtureSize(3, 8))) {
     const tree = await walk({ seed, steps: 400, checkEvery: 100, pages: { frames: 4 } });
     expect(tree.pages.misses).toBeGreaterThan(100);
     expect(tree.pages.pagesChangedMax).toBeLessThanOrEqual(4);
@@ -117,7 +117,7 @@ test("a tree in four frames agrees with the model", async () => {
 test.each([{}, { frames: 4 }, { isFragmented: true }])(
   "a tree whose values have tails in several regions agrees with the model: %j",
   async (options) => {
-    for (const seed of seeds(3)) {
+    for (const seed of seeds(fixtureSize(1, 3))) {
       const random = createRandom(seed).split("regions");
       const pages = { ...options, regions: 3, pickRegion: () => random.below(3) };
       await walk({ seed, steps: 400, checkEvery: 50, pages, hasTails: true });
