@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../tools/toolchain/seeds.ts";
+import { fixtureSize, seeds } from "../../../tools/toolchain/seeds.ts";
 import {
   allowedKinds,
   drawFaultPlan,
@@ -100,7 +100,7 @@ test("a plan keeps to what it may contain", () => {
 });
 
 test("after healing every host runs and reaches every other, whatever was done before", async () => {
-  for (const seed of seeds(3)) {
+  for (const seed of seeds(fixtureSize(1, 3))) {
     const { simulation, seen } = chatter({ seed });
     const plan = drawFaultPlan(createRandom(seed), { canBreakConnections: true });
     const nemesis: Nemesis = startNemesis(simulation, plan);
