@@ -212,9 +212,7 @@ export class Topology extends ManyFields {
     this.#learnNodes({ ...status, members });
     if (status.role === "leader") {
       this.#ignoredRedirects = 0;
-      // A redirect has no term, and may have named a former leader that is now silent.
-      const isConfirmed = this.#termLeader !== undefined && isSame(this.#termLeader, via);
-      return this.#acceptLeader(via, status.term, isConfirmed);
+      return this.#acceptLeader(via, status.term, true);
     }
     const leading = members.find(({ name }) => name === status.leaderName);
     const leader = this.#usableAddress(leading?.address ?? "");
@@ -250,11 +248,13 @@ export class Topology extends ManyFields {
   /**
    * Accepts the leader of a later term, or of the same if none is known. True if it changed.
    *
-   * @param isConfirmed Whether the known leader of the latest term reports that it still leads.
+   * @param isOwnReport Whether the leader itself reports. It then also corrects a redirect, which has no term and may have
+   *   named a former leader.
    */
-  #acceptLeader(leader: HostAddress, term: number, isConfirmed = false): boolean {
+  #acceptLeader(leader: HostAddress, term: number, isOwnReport = false): boolean {
     if (term < this.#term) return false;
     const before = this.#leader;
+    const isConfirmed = isOwnReport && isSame(this.#termLeader ?? leader, leader);
     const isNews = term > this.#term || before === undefined || isConfirmed;
     this.#term = term;
     if (!isNews) return false;

@@ -13,7 +13,7 @@
  * The messages are texts, so that any protocol can carry them.
  */
 import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec/internal";
-import { type Hashes, type KvsError, type Random } from "@kvs/env";
+import type { Hashes, KvsError, Random } from "@kvs/env";
 import { protocolError } from "../base/protocol-error.ts";
 
 /** What a server keeps of a password. Whoever reads it cannot log in with it, but can test guesses. */
