@@ -1,3 +1,4 @@
+import { isKvsError } from "@kvs/env";
 import { type Collection, type Database, type Transaction } from "@kvs/protocol";
 import { type ClusterClient, hadNoEffect } from "../cluster-client.ts";
 import { type Workload } from "../workload.ts";
@@ -183,7 +184,14 @@ export class HotTransactions implements Workload {
     const jobs = jobsOf(database);
     const known = [...this.#openJobs];
     const take = { $set: { state: "taken" } } as const;
-    const job = await jobs.findOneAndUpdate({ state: "new" }, take, { sort: { at: 1 } });
+    let job: Job | undefined;
+    try {
+      job = await jobs.findOneAndUpdate({ state: "new" }, take, { sort: { at: 1 } });
+    } catch (error) {
+      // A claim that found no job, and whose response was lost, may find one when it is resent.
+      if (isKvsError(error, "WRITE_OVERTAKEN")) return;
+      throw error;
+    }
     const at = job?.at ?? Infinity;
     if (job && this.#claimedJobs.has(at)) notes.broke("a job is claimed once", `job ${at}`);
     if (job) this.#claimedJobs.add(at);
