@@ -114,6 +114,18 @@ test("a follower sees all earlier undecided commits, and none that is proposed a
     await Promise.all([tx.commit(), later.commit()]);
   }));
 
+test("a follower that has taken no lock from an undecided commit reads only durable rows", () =>
+  withHeldBatches(async ({ held, propose, follower }) => {
+    propose([put("a", "lost")]);
+    const tx = follower();
+
+    const read = await textOf(tx.getEntry(bytes("a")));
+    held[0]!.refuse();
+
+    expect(read).toBe("old");
+    await tx.commit();
+  }));
+
 test.each<[string, TransactionScan, string[]]>([
   ["forwards", {}, ["a=new", "b=old", "bb=new", "d=old", "e=old"]],
   ["in reverse", { reverse: true, limit: 3 }, ["e=old", "d=old", "bb=new"]],

@@ -62,6 +62,20 @@ test("a trim forgets the writes up to its timestamp, and keeps later writes of t
   expect(["a", "b"].map((name) => window.isWrittenAfter(name, 0))).toEqual([false, true]);
 });
 
+test("a trim removes the forgotten keys from the index", () => {
+  const window = new ConflictWindow();
+  const first = window.note(["a", "b"]);
+  const second = window.note(["b"]);
+  window.settle(first, 10);
+  window.settle(second, 20);
+  const sequences = (): number[] => ["a", "b"].map((name) => window.latestSequenceOf(name));
+  expect(sequences()).toEqual([first.sequence, second.sequence]);
+
+  window.trim(10);
+
+  expect(sequences()).toEqual([0, second.sequence]);
+});
+
 test("a key counts as being written until each that pinned it has unpinned it", () => {
   const window = new ConflictWindow();
   window.pin(["a", "b"]);

@@ -1,7 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { PageView, bitOf, setBits, toPageId } from "@kvs/pager/internal";
 import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
 import { checkStore } from "../../src/maintenance/check.ts";
 import { type Store } from "../../src/index.ts";
@@ -70,6 +70,21 @@ test("a page with two owners is shared", async () => {
     const findings = await checkStore(pager, twice as unknown as Forest);
     expect(findings.length).toBeGreaterThan(8);
     expect(new Set(findings.map(({ type }) => type))).toEqual(new Set(["shared"]));
+  });
+});
+
+test("a tree that owns a page past the end of the file is reported", async () => {
+  const world = new InstantWorld(await filledStorage());
+  await world.run(async (environment) => {
+    const { pager, forest } = await openEngine(environment, resolveStoreOptions(SMALL));
+    const lastPage = pager.pageCount - 1;
+    vi.spyOn(pager, "pageCount", "get").mockReturnValueOnce(lastPage);
+
+    const findings = await checkStore(pager, forest);
+
+    expect(findings).toContainEqual(
+      expect.objectContaining({ page: lastPage, message: "the page is past the end of the file" }),
+    );
   });
 });
 
