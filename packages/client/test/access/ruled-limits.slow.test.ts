@@ -36,6 +36,20 @@ test("a ruled caller has a rate by default, which the limits of its account repl
     expect(await isLimited(ada)).toBe(false);
   }));
 
+test("the updates of a live query do not use up the request rate", () =>
+  withAda({}, async (ada, world) => {
+    await world.users.change("ada", { limits: { requestsPerSecond: 10 } });
+    await using live = ada.collection("tasks").find().live()[Symbol.asyncIterator]();
+    await live.next();
+
+    for (let count = 2; count <= 30; count++) {
+      await world.root.collection("tasks").insert(OWN);
+      expect(await live.next()).toMatchObject({ value: { documents: { length: count } } });
+    }
+
+    expect(world.servers.get("n1")!.metrics()).not.toMatch(/^kvs_rate_limited_total.* [1-9]/m);
+  }));
+
 test("the size of a write is what it stores, however short its request is", () =>
   withAda({ writeBytes: 10_000 }, async (ada, world) => {
     const [tasks, task] = [ada.collection("tasks"), { ...OWN, text: "x".repeat(6000) }];
