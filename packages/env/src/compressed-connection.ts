@@ -102,7 +102,7 @@ export class CompressedConnection extends ManyFields implements Connection {
   }
 
   get isEncrypted(): boolean {
-    return this.#inner.isEncrypted === true;
+    return this.#inner.isEncrypted;
   }
 
   get isOpen(): boolean {

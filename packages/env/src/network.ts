@@ -289,8 +289,8 @@ export interface Connection {
   /** The URL path at which the connection was opened. */
   readonly path: string;
   readonly identity: PeerIdentity | undefined;
-  /** Whether the connection uses TLS. Absent means false. */
-  readonly isEncrypted?: boolean;
+  /** Whether the connection uses TLS. */
+  readonly isEncrypted: boolean;
   /**
    * Whether the connection comes through a reverse proxy. If so, `remote.host` is the client's
    * address, and `identity` is the proxy's identity.
@@ -408,8 +408,8 @@ export interface HttpRequest {
   readonly unreadBody?: UnreadBody;
   readonly remote: { readonly host: string; readonly port: number };
   readonly identity: PeerIdentity | undefined;
-  /** Whether the request came over TLS. Absent means false. */
-  readonly isEncrypted?: boolean;
+  /** Whether the request came over TLS. */
+  readonly isEncrypted: boolean;
   /**
    * Describes the trusted proxy that the request came through, if any. The server sets it, and
    * `remote.host` is then the client's address. `prefix` is what the proxy removed from the path,

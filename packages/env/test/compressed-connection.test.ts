@@ -13,6 +13,7 @@ import { deflaters, handThread, isSame } from "./hand-compressors.ts";
 class HandConnection implements Connection {
   readonly id = 1;
   readonly remote = { host: "peer", port: 1 };
+  readonly isEncrypted = false;
   readonly path = "/";
   readonly identity = undefined;
   readonly bufferedBytes = 0;

@@ -83,6 +83,7 @@ test("a web page cannot speak as a node of a site, even if its origin may use th
         body: encodeUtf8(JSON.stringify(message)),
         remote: { host: "b2", port: 1 },
         identity: undefined,
+        isEncrypted: false,
       })!;
       return status;
     };

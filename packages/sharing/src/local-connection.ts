@@ -97,6 +97,7 @@ class LocalConnection extends ManyFields implements Connection {
   readonly remote = { host: "127.0.0.1", port: 0 };
   readonly path: string = WIRE_PATH;
   readonly identity = undefined;
+  readonly isEncrypted = false;
   /** The peer's proof, which `start` does not deliver; `undefined` if none comes. */
   readonly firstFrame: Promise<Uint8Array | undefined>;
   receivedBytes = 0;

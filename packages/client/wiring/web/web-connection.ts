@@ -60,6 +60,7 @@ class WebConnection implements Connection {
   readonly remote = { host: "", port: 0 };
   readonly path = "";
   readonly identity = undefined;
+  readonly isEncrypted: boolean;
   readonly #clock: Clock;
   readonly #socket: WebSocket;
   #handlers: ConnectionHandlers | undefined;
@@ -67,6 +68,7 @@ class WebConnection implements Connection {
   #isClosed = false;
 
   constructor(clock: Clock, socket: WebSocket) {
+    this.isEncrypted = socket.url.startsWith("wss:");
     this.#clock = clock;
     this.#socket = socket;
   }

@@ -15,15 +15,16 @@ import {
   KvsError,
   type Trace,
   type UnreadBody,
+  assert,
   belongsToOwner,
 } from "@kvs/env/internal";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Untimed } from "./socket-bounds.ts";
 import { headerMap, splitTarget } from "./http-message.ts";
-import { identityOf, isTlsSocket } from "../tls/peer-identity.ts";
 import { type Answer, type Refusal } from "./port-gate.ts";
 import { setImmediate } from "../real-timers.ts";
 import { NO_BODY, type ReadBody, RequestBodies, arrivedBody } from "./request-bodies.ts";
+import { type SocketPeer, peerOf } from "./socket-peer.ts";
 import { printable } from "../tls/tls-problem.ts";
 import { UnreadAnswers } from "./unread-answers.ts";
 
@@ -53,6 +54,7 @@ interface ServedPort {
   readonly refusalOf: (
     message: IncomingMessage,
     response: ServerResponse,
+    peer: SocketPeer,
   ) => Answer<Refusal | undefined>;
   readonly untimed: Untimed;
 }
@@ -79,13 +81,15 @@ export class HttpService {
   async serve(message: IncomingMessage, response: ServerResponse): Promise<void> {
     message.on("error", () => undefined); // the peer hung up: `response` notices as well
     response.on("error", () => undefined);
+    const peer = peerOf(message.socket);
+    if (peer === undefined) return void message.socket.destroy();
     const handler = this.#handler;
     const requestsMax = response.socket === null ? PIPELINED_REQUESTS_MAX : REQUESTS_MAX;
     if (this.#requestCount >= requestsMax) return refuse(response, STATUS_BUSY);
     this.#requestCount++;
     try {
       // Both waits are counted, for one socket can bring any number of requests.
-      const asked = this.#port.refusalOf(message, response);
+      const asked = this.#port.refusalOf(message, response, peer);
       const refusal = asked instanceof Promise ? await asked : asked;
       if (refusal !== undefined) return forbid(response, refusal);
       if (handler === undefined) return refuse(response, STATUS_NOT_FOUND);
@@ -256,7 +260,8 @@ export function failedAnswer(
 }
 
 function requestOf(message: IncomingMessage, body: Uint8Array): HttpRequest {
-  const { socket } = message;
+  const peer = peerOf(message.socket);
+  assert(peer !== undefined, "a request is served only if its socket has a peer");
   const { path, query } = splitTarget(message.url ?? "/");
   return {
     path,
@@ -264,9 +269,9 @@ function requestOf(message: IncomingMessage, body: Uint8Array): HttpRequest {
     method: message.method ?? "GET",
     headers: headerMap(message.headers),
     body,
-    remote: { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 },
-    identity: identityOf(socket),
-    isEncrypted: isTlsSocket(socket),
+    remote: peer.remote,
+    identity: peer.identity,
+    isEncrypted: peer.isEncrypted,
   };
 }
 

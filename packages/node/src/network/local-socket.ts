@@ -27,6 +27,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { errnoOf } from "../disk/disk-error.ts";
 import { fromSocketError, networkError } from "./network-error.ts";
 import { clearTimeout, setTimeout } from "../real-timers.ts";
+import { LOCAL_PEER } from "./socket-peer.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { IS_WINDOWS } from "../disk/windows-files.ts";
 
@@ -73,7 +74,7 @@ class SocketListener implements LocalListener {
     this.address = address;
     this.#folder = folder === undefined ? undefined : resolve(folder);
     this.#accept = (socket) => {
-      const stream = new SocketStream(nextId(), socket.unref());
+      const stream = new SocketStream(nextId(), socket.unref(), LOCAL_PEER);
       this.#streams.add(stream);
       void stream.whenClosed.then(() => this.#streams.delete(stream));
       accepted(stream);
@@ -180,7 +181,7 @@ export async function connectLocal(
       throw error;
     });
   });
-  return new SocketStream(id, socket.unref());
+  return new SocketStream(id, socket.unref(), LOCAL_PEER);
 }
 
 async function openSocket(address: string): Promise<Socket> {

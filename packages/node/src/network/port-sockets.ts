@@ -13,6 +13,7 @@ import type { ServerResponse } from "node:http";
 import { type Server, type Socket } from "node:net";
 import { type ListenerContext, PLAIN_SOCKETS_MAX } from "./open-port.ts";
 import { type PortGate, whenAnswered } from "./port-gate.ts";
+import { peerOf } from "./socket-peer.ts";
 import { addressOf } from "../tls/tls-port.ts";
 
 /** The places that rule 3 keeps free, for the sockets that wait for the end of their batch or for the gate's answer. */
@@ -73,7 +74,7 @@ export class PortSockets {
     // Nothing is read before the admission. A server of HTTP has this member, but not the option for it.
     Object.assign(server, { pauseOnConnect: true });
     const admit = (socket: Socket): void => {
-      const host = socket.remoteAddress; // absent if the peer has already hung up
+      const host = peerOf(socket)?.remote.host;
       const answer = host === undefined ? undefined : this.#admit(host);
       whenAnswered(answer, (release) => serve(socket, release));
     };
@@ -133,7 +134,7 @@ export class PortSockets {
   }
 
   #add(socket: Socket, release: () => void): void {
-    const host = socket.remoteAddress!;
+    const host = peerOf(socket)!.remote.host;
     const peer = this.#peers.get(host) ?? { host, socketCount: 0 };
     const open: OpenSocket = {
       socket,

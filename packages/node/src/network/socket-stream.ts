@@ -20,10 +20,9 @@ import { type Socket, connect, isIP } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
 import { CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, SOCKET_OPTIONS } from "./open-port.ts";
-import { identityOf, isTlsSocket } from "../tls/peer-identity.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../real-timers.ts";
+import { type SocketPeer, peerOf } from "./socket-peer.ts";
 import { clientTlsOptions } from "../tls/tls-options.ts";
-import { certificateProblemOf } from "../tls/tls-problem.ts";
 
 /** How long a peer has to close its side once all is sent. One that keeps idle sockets in a pool never does. */
 const FINISHED_GRACE_MS = 1000;
@@ -47,12 +46,12 @@ export class SocketStream implements ByteStream {
   #state: "open" | "gone" | "closed" = "open";
 
   /** @param socket Open, and in the turn in which it opened. */
-  constructor(id: number, socket: Socket) {
+  constructor(id: number, socket: Socket, peer: SocketPeer) {
     this.id = id;
-    this.remote = { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
-    this.identity = identityOf(socket);
-    this.isEncrypted = isTlsSocket(socket);
-    this.certificateProblem = certificateProblemOf(socket);
+    this.remote = peer.remote;
+    this.identity = peer.identity;
+    this.isEncrypted = peer.isEncrypted;
+    this.certificateProblem = peer.certificateProblem;
     this.#socket = socket;
     socket.on("data", (data: Buffer) => this.#receive(data));
     this.#bypassReadable();
@@ -201,10 +200,12 @@ export function connectStream(options: StreamConnectOptions, id: number): Promis
     };
     socket.on("error", fail);
     socket.once(tls ? "secureConnect" : "connect", () => {
+      const peer = peerOf(socket);
+      if (peer === undefined) return fail(networkError("NET_REFUSED", { target }));
       clearTimeout(timer);
       socket.off("error", fail);
       socket.setNoDelay().setKeepAlive(true, SOCKET_OPTIONS.keepAliveInitialDelay);
-      resolve(new SocketStream(id, socket));
+      resolve(new SocketStream(id, socket, peer));
     });
   });
 }

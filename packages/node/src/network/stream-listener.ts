@@ -9,6 +9,7 @@ import {
   withTls,
 } from "./open-port.ts";
 import { PortSockets } from "./port-sockets.ts";
+import { peerOf } from "./socket-peer.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { TlsPort } from "../tls/tls-port.ts";
 
@@ -63,12 +64,17 @@ export class StreamListener implements Listener {
   }
 
   #serve(socket: Socket, id: number): void {
-    if (this.#streams.size >= this.#streamsMax || this.#closing !== undefined) {
+    const peer = peerOf(socket);
+    if (
+      peer === undefined ||
+      this.#streams.size >= this.#streamsMax ||
+      this.#closing !== undefined
+    ) {
       socket.destroy();
       return;
     }
     this.#sockets.keep(socket);
-    const stream = new SocketStream(id, socket);
+    const stream = new SocketStream(id, socket, peer);
     this.#streams.add(stream);
     void stream.whenClosed.then(() => this.#streams.delete(stream));
     this.#options.stream(stream);

@@ -35,8 +35,8 @@ import { randomInt } from "node:crypto";
 import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { FrameHeads, binaryFrame } from "./frame-heads.ts";
-import { identityOf, isTlsSocket } from "../tls/peer-identity.ts";
 import { clearTimeout, nextTick, setImmediate, setTimeout } from "../real-timers.ts";
+import { type SocketPeer } from "./socket-peer.ts";
 
 /** How long a peer that broke a rule has to read why, before its socket is destroyed. */
 const FAULT_GRACE_MS = 1000;
@@ -60,6 +60,7 @@ export interface WsConnectionDependencies {
   readonly webSocket: WebSocket;
   /** The socket below `webSocket`. */
   readonly socket: Socket;
+  readonly peer: SocketPeer;
   readonly path: string;
   /** Present if the peer is a proxy. */
   readonly client?: ProxiedClient | undefined;
@@ -119,14 +120,13 @@ export class WsConnection extends ManyFields implements Connection {
 
   constructor(deps: WsConnectionDependencies) {
     super();
-    const { webSocket, socket } = deps;
+    const { webSocket, socket, peer, client } = deps;
     this.id = deps.id;
     this.path = deps.path;
-    const host = deps.client?.host ?? socket.remoteAddress ?? "";
-    this.remote = { host, port: socket.remotePort ?? 0 };
-    this.isProxied = deps.client !== undefined;
-    this.identity = identityOf(socket);
-    this.isEncrypted = isTlsSocket(socket);
+    this.remote = client === undefined ? peer.remote : { ...peer.remote, host: client.host };
+    this.isProxied = client !== undefined;
+    this.identity = peer.identity;
+    this.isEncrypted = peer.isEncrypted;
     this.#webSocket = webSocket;
     this.#socket = socket;
     this.#isClient = deps.isClient === true;

@@ -31,17 +31,18 @@ import {
   withTls,
 } from "./open-port.ts";
 import { answerPings, boundExchanges, exchangeTimeoutMs } from "./socket-bounds.ts";
-import { identityOf, isTlsSocket } from "../tls/peer-identity.ts";
 import { type Answer, type Refusal, whenAnswered } from "./port-gate.ts";
 import { PortSockets } from "./port-sockets.ts";
 import { oneEachTurn } from "../real-timers.ts";
+import { type SocketPeer, peerOf } from "./socket-peer.ts";
 import { TlsPort } from "../tls/tls-port.ts";
-import { REASON_HEADER, certificateProblemOf, printable } from "../tls/tls-problem.ts";
+import { REASON_HEADER, printable } from "../tls/tls-problem.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
 
 const IDLE_TIMEOUT_MS = 5000;
 /** How often Node looks for requests that are overdue. */
 const OVERDUE_CHECK_MS = 1000;
+const HAS_BODY = `400 Bad Request\r\n${REASON_HEADER}: a WebSocket handshake must not have a body`;
 
 /**
  * Opens a port.
@@ -136,17 +137,19 @@ class WsListener implements Listener {
     this.#sockets.releaseIdle(server, handshakeTimeoutMs / 2);
     this.#http = new HttpService(options.http, context.trace, {
       asksAboutBodies: options.asksAboutBodies === true,
-      refusalOf: (message, response) => {
+      refusalOf: (message, response, peer) => {
         const admitting = this.#sockets.use(message.socket, response);
         return admitting
-          ? admitting.then(() => this.#refusalOf(message))
-          : this.#refusalOf(message);
+          ? admitting.then(() => this.#refusalOf(message, peer))
+          : this.#refusalOf(message, peer);
       },
       untimed: boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs), options.idleTimeoutMs),
     });
     server.on("request", (message, response) => void this.#http.serve(message, response));
-    server.on("upgrade", (message, socket, head) => {
-      whenAnswered(this.#sockets.use(message.socket), () => this.#upgrade(message, socket, head));
+    server.on("upgrade", (message, stream, head) => {
+      // For a request with a body, Node.js passes a stream that wraps the socket.
+      if (hasBody(message)) return refuse(stream, HAS_BODY);
+      whenAnswered(this.#sockets.use(message.socket), () => this.#upgrade(message, head));
     });
   }
 
@@ -187,20 +190,23 @@ class WsListener implements Listener {
     return this.#options.connectionsMax ?? CONNECTIONS_MAX;
   }
 
-  #refusalOf(message: http.IncomingMessage): Answer<Refusal | undefined> {
+  #refusalOf(message: http.IncomingMessage, peer: SocketPeer): Answer<Refusal | undefined> {
     const { gate } = this.#context;
-    return gate.checksRequests ? gate.refusalOf(arrivalOf("request", message)) : undefined;
+    return gate.checksRequests ? gate.refusalOf(arrivalOf("request", message, peer)) : undefined;
   }
 
-  #upgrade(message: http.IncomingMessage, socket: Duplex, head: Buffer): void {
-    const arrival = arrivalOf("connection", message);
+  #upgrade(message: http.IncomingMessage, head: Buffer): void {
+    const { socket } = message;
+    const peer = peerOf(socket);
+    if (peer === undefined) return void socket.destroy();
+    const arrival = arrivalOf("connection", message, peer);
     whenAnswered(this.#context.gate.handshake(arrival, headerMap(message.headers)), (verdict) => {
       if (verdict !== undefined && "status" in verdict) refuse(socket, statusOf(verdict));
       else if (this.#connections.size >= this.#connectionsMax || this.#closing !== undefined) {
         refuse(socket, "503 Service Unavailable");
       } else {
         this.#webSockets.handleUpgrade(message, socket, head, (webSocket) =>
-          this.#open(webSocket, socket as Socket, arrival.path, verdict),
+          this.#open(webSocket, socket, arrival, verdict),
         );
       }
     });
@@ -209,7 +215,7 @@ class WsListener implements Listener {
   #open(
     webSocket: WebSocket,
     socket: Socket,
-    path: string,
+    arrival: Arrival,
     client: ProxiedClient | undefined,
   ): void {
     const id = this.#context.nextId();
@@ -217,7 +223,8 @@ class WsListener implements Listener {
       id,
       webSocket,
       socket,
-      path,
+      peer: arrival,
+      path: arrival.path,
       client,
       maxFirstFrameBytes: this.#options.maxFirstFrameBytes,
     });
@@ -240,15 +247,16 @@ class WsListener implements Listener {
   }
 }
 
-function arrivalOf(type: Arrival["type"], { url, socket }: http.IncomingMessage): Arrival {
-  return {
-    type,
-    path: splitTarget(url ?? "/").path,
-    remote: { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 },
-    isEncrypted: isTlsSocket(socket),
-    identity: identityOf(socket),
-    certificateProblem: certificateProblemOf(socket),
-  };
+function arrivalOf(
+  type: Arrival["type"],
+  { url }: http.IncomingMessage,
+  peer: SocketPeer,
+): Arrival {
+  return { type, path: splitTarget(url ?? "/").path, ...peer };
+}
+
+function hasBody({ headers }: http.IncomingMessage): boolean {
+  return headers["transfer-encoding"] !== undefined || Number(headers["content-length"]) > 0;
 }
 
 function statusOf({ status, reason }: Refusal): string {

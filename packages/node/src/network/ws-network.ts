@@ -24,6 +24,7 @@ import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
 import { CONNECT_TIMEOUT_MS, type ListenerContext } from "./open-port.ts";
 import { gateOf } from "./port-gate.ts";
 import { clearTimeout, setTimeout } from "../real-timers.ts";
+import { type SocketPeer, peerOf } from "./socket-peer.ts";
 import { connectStream } from "./socket-stream.ts";
 import { StreamListener } from "./stream-listener.ts";
 import { clientTlsOptions } from "../tls/tls-options.ts";
@@ -51,10 +52,12 @@ export class WsNetwork implements Network {
     const target = parseUrl(url);
     const checked = { ...options, maxFrameBytes: frameLimit(options.maxFrameBytes) };
     return new Promise((resolve, reject) => {
-      const opened = (webSocket: WebSocket, socket: Socket): void => {
+      const opened = (webSocket: WebSocket, socket: Socket, peer: SocketPeer): void => {
         const path = target.pathname;
         // Made before the promise settles: frames may follow the handshake in the same packet.
-        resolve(new WsConnection({ id: this.nextId(), webSocket, socket, path, isClient: true }));
+        resolve(
+          new WsConnection({ id: this.nextId(), webSocket, socket, peer, path, isClient: true }),
+        );
       };
       try {
         openWebSocket(target, checked, { opened, failed: reject });
@@ -101,7 +104,7 @@ export class WsNetwork implements Network {
 
 /** How an attempt to connect ends: one of the two, once. */
 interface Attempt {
-  readonly opened: (webSocket: WebSocket, socket: Socket) => void;
+  readonly opened: (webSocket: WebSocket, socket: Socket, peer: SocketPeer) => void;
   readonly failed: (error: unknown) => void;
 }
 
@@ -165,9 +168,11 @@ function openWebSocket(
   });
   webSocket.on("open", () => {
     if (isSettled) return;
-    settle();
     assert(socket !== undefined, "a WebSocket opens after its handshake was answered");
-    attempt.opened(webSocket, socket);
+    const peer = peerOf(socket);
+    if (peer === undefined) return fail(networkError("NET_REFUSED", fault));
+    settle();
+    attempt.opened(webSocket, socket, peer);
   });
   if (options.signal?.aborted === true) timeOut();
 }

@@ -146,7 +146,7 @@ class NetworkWorker implements WorkerCalls {
   }
 
   #relay(number: number, source: Connection | ByteStream): void {
-    const { id, remote, identity, isEncrypted = false } = source;
+    const { id, remote, identity, isEncrypted } = source;
     const isStream = "write" in source;
     const path = isStream ? "" : source.path;
     const certificateProblem = isStream ? source.certificateProblem : undefined;

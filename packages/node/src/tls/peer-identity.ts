@@ -5,26 +5,22 @@ import { serialOf } from "./revocation-list.ts";
 
 /** Certificates of a chain that are looked at. Real chains have two to four. */
 const CHAIN_MAX = 10;
-/** A socket keeps its identity under this key: each of its requests asks, and a signature takes 0.1 ms. */
-const IDENTITY: unique symbol = Symbol("identity");
 
 /** The certificates that a client sent, as they were at the end of its handshake. */
 const SHOWN: unique symbol = Symbol("shown");
 
-type KnownSocket = TLSSocket & {
-  [IDENTITY]?: PeerIdentity | undefined;
-  [SHOWN]?: DetailedPeerCertificate | undefined;
-};
+type KnownSocket = TLSSocket & { [SHOWN]?: DetailedPeerCertificate | undefined };
 
-/** Whom a socket's certificate names; `undefined` without TLS, certificate or a believed authority. */
+/**
+ * Whom a socket's certificate names; `undefined` without TLS, certificate or a believed authority.
+ * Call it once for each socket, because it releases the chain that `keepChains` has saved.
+ */
 export function identityOf(socket: object): PeerIdentity | undefined {
   if (!isTlsSocket(socket) || !socket.authorized) return undefined;
   const known: KnownSocket = socket;
-  if (!(IDENTITY in known)) {
-    known[IDENTITY] = shownIdentity(known[SHOWN] ?? socket.getPeerCertificate(true));
-    known[SHOWN] = undefined;
-  }
-  return known[IDENTITY];
+  const shown = known[SHOWN] ?? socket.getPeerCertificate(true);
+  known[SHOWN] = undefined;
+  return shownIdentity(shown);
 }
 
 /**

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { type AddressInfo, connect as connectTcp, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { connectTo, frameOf, loopback } from "../loopback.ts";
+import { connectTo, frameOf, loopback, socketTo } from "../loopback.ts";
 
 const refused = { code: "NET_REFUSED", retryable: true, outcome: "none" };
 
@@ -111,6 +111,25 @@ test("a handshake that ends when the listener is closing opens nothing", async (
   expect(String(answer)).toMatch(/^HTTP\/1\.1 503 /);
   await closed;
   expect(server.served).toHaveLength(1);
+});
+
+test.each([
+  ["Transfer-Encoding: chunked\r\n\r\n", 400, []],
+  ["Content-Length: 5\r\n\r\n", 400, []],
+  ["Content-Length: 5\r\n\r\nhello", 400, []],
+  ["Content-Length: 0\r\n\r\n", 101, ["127.0.0.1"]],
+])("a handshake that ends with %j gets status %i", async (end, status, hosts) => {
+  const server = await loopback();
+  const socket = await socketTo(server.listener.port);
+
+  socket.write(
+    `GET /v1 HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n` +
+      `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${"A".repeat(22)}==\r\n${end}`,
+  );
+
+  expect(String((await once(socket, "data"))[0])).toMatch(`HTTP/1.1 ${status} `);
+  await (status === 101 ? server.accepted(0) : once(socket, "close"));
+  expect(server.served.map(({ connection }) => connection.remote.host)).toEqual(hosts);
 });
 
 test("closing a listener closes its connections, frees the port, and may be repeated", async () => {

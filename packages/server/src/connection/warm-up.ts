@@ -135,6 +135,7 @@ class InnerClient implements Connection {
   readonly remote = { host: "", port: 0 };
   readonly path = "";
   readonly identity = undefined;
+  readonly isEncrypted = false;
   readonly bufferedBytes = 0;
   #handlers: ConnectionHandlers | undefined;
   #lastId = 0;

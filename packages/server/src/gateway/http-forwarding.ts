@@ -95,7 +95,7 @@ function headersFor(
     const value = given.get(name);
     if (value !== undefined) headers.set(name, value);
   }
-  if (isEncrypted !== true) headers.set(FORWARDED_FOR, principal.address);
+  if (!isEncrypted) headers.set(FORWARDED_FOR, principal.address);
   return headers;
 }
 

@@ -131,7 +131,7 @@ export class AddressGate {
     const { host } = request.remote;
     // With TLS, a node shows its certificate and names the caller itself.
     const isOfNode =
-      isForwarded && request.isEncrypted !== true && this.#forwarders.has(plainAddress(host));
+      isForwarded && !request.isEncrypted && this.#forwarders.has(plainAddress(host));
     if (!isOfNode && !this.#proxies.has(host)) return request;
     const ofClient = this.#proxies.requestOfClient(request);
     return this.#isListed(ofClient.remote.host) ? ofClient : undefined;

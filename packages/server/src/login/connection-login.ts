@@ -190,7 +190,7 @@ export class ConnectionLogin {
 
 /** Nodes do not come through a proxy. */
 function isPlainAndDirect({ isEncrypted, isProxied }: Connection): boolean {
-  return isEncrypted !== true && isProxied !== true;
+  return !isEncrypted && isProxied !== true;
 }
 
 function outOfOrder(rule: string): Error {

@@ -44,7 +44,7 @@ export class HttpLogin {
     // A proxy in front of a server without accounts may pass on a header of its own.
     if (!logins.isNeeded && (header === undefined || !logins.hasAccounts)) return undefined;
     // Nodes find each other by this route, and without TLS they cannot prove who they are.
-    const mayBeNode = request.isEncrypted !== true && !hasProxyHeader(request.headers);
+    const mayBeNode = !request.isEncrypted && !hasProxyHeader(request.headers);
     if (operation === "cluster" && mayBeNode) return undefined;
     // Probes of health come every few seconds, and are no failed logins.
     if (operation === "health" && header === undefined && identity === undefined) return PROBE;

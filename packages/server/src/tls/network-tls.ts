@@ -178,7 +178,7 @@ export class NetworkTls {
   }
 
   #whyNoMember({ isEncrypted, identity }: PeerEnd, name: string | undefined): string | undefined {
-    if (isEncrypted !== true) return this.isRequired ? "the peer does not use TLS" : undefined;
+    if (!isEncrypted) return this.isRequired ? "the peer does not use TLS" : undefined;
     if (identity === undefined) return "the peer has no certificate";
     const problem = prefixed("the certificate", this.nodeProblemOf(identity));
     const named = nodeNameOf(identity)!;

@@ -184,9 +184,7 @@ export class TlsListener {
     );
     registry.gauge(
       "kvs_tls_plain_connections",
-      () =>
-        [...this.#clients.values()].filter(({ connection }) => connection.isEncrypted !== true)
-          .length,
+      () => [...this.#clients.values()].filter(({ connection }) => !connection.isEncrypted).length,
     );
     registry.total("kvs_tls_reloads_total", () => counts.renewed);
     registry.total("kvs_tls_reload_failures_total", () => counts["not-renewed"]);

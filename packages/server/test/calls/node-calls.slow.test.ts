@@ -139,6 +139,7 @@ const CHECKS: Record<keyof typeof NODE_CALLS, Check> = {
             body: new Uint8Array(),
             remote: { host: "n2", port: 1 },
             identity: alternativeNames && { commonName: "n2", alternativeNames, fingerprint: "" },
+            isEncrypted: alternativeNames !== undefined,
           });
 
         expect(believed(["URI:kvs://node/n2"])).toEqual(root);

@@ -107,7 +107,7 @@ class SimByteStream implements ByteStream {
     this.id = connection.id;
     this.remote = connection.remote;
     this.identity = connection.identity;
-    this.isEncrypted = connection.isEncrypted === true;
+    this.isEncrypted = connection.isEncrypted;
     this.certificateProblem = certificateProblem;
     this.#connection = connection;
     this.#random = randomTo(connection.remote.host);
