@@ -104,8 +104,9 @@ function streamCases(): NetworkCase[] {
       name: "a stream that fails is not taken for a whole answer",
       run: (subject) =>
         new CountedStream(subject, (at) => partAt(at) ?? fail()).serve(async (url) => {
-          const answer = await subject.client.request(url).catch(() => undefined);
-          check(answer === undefined, "the request fails");
+          await checkFails({ code: "NET_REFUSED", outcome: "unknown" }, () =>
+            subject.client.request(url),
+          );
         }),
     },
     {
@@ -268,7 +269,7 @@ function limitCases(): NetworkCase[] {
       run: async (subject) => {
         const listener = await listenAt(subject);
         await listener.close();
-        await checkFails({ code: "NET_REFUSED" }, () =>
+        await checkFails({ code: "NET_REFUSED", outcome: "none" }, () =>
           subject.client.request(`http://${subject.host}:${listener.port}/`),
         );
       },

@@ -42,7 +42,7 @@ export function serveHttp(arrival: HttpArrival): void {
   arrival.hash.add(hashText(attempt.url.path));
   arrival.hash.add(hashBytes(arrival.options.body ?? NO_BODY));
   const abandon = (): void => {
-    attempt.answer(HTTP_HEADER_BYTES, () => attempt.fail(serverGone(attempt.host)));
+    attempt.answer(HTTP_HEADER_BYTES, () => resetExchange(attempt));
   };
   // Should the process die before it answers, the operating system resets the connection.
   const forget = listener.incarnation.atDeath(abandon);
@@ -62,6 +62,13 @@ export function serveHttp(arrival: HttpArrival): void {
   };
   if (arrival.refusal === undefined) void respond(arrival, answer);
   else answer(arrival.refusal);
+}
+
+/** Fails a request that has arrived, with the error that a real connection gives for a reset. */
+export function resetExchange(attempt: Attempt<HttpResponse>): void {
+  const message =
+    "the connection was lost before the server responded: check whether the request took effect";
+  attempt.fail(networkError("NET_REFUSED", message, { host: attempt.host }, "unknown"));
 }
 
 /** Reads a stream to its end, or beyond what the caller takes; `undefined` if it fails or the caller has gone. */
@@ -146,12 +153,6 @@ function sendResponse(arrival: HttpArrival, response: HttpResponse): void {
 
 function lowerCased(headers: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   return new Map([...headers].map(([name, value]) => [name.toLowerCase(), value]));
-}
-
-function serverGone(host: string): KvsError {
-  const message =
-    "the connection was lost before the server responded: check whether the request took effect";
-  return networkError("NET_UNREACHABLE", message, { host }, "unknown");
 }
 
 function tooLarge(bytes: number): KvsError {

@@ -47,6 +47,8 @@ const ANY_INTERFACE: readonly string[] = ["0.0.0.0", "::"];
 /** What a process's port needs of the whole network. */
 export interface PortNetwork extends AttemptNetwork {
   hasHost(host: string): boolean;
+  /** Notes that an HTTP request has arrived, so that a fault can reset its connection. */
+  trackExchange(attempt: Attempt<HttpResponse>): void;
   /** The port of `listener`, marked as taken; `undefined` if somebody has it. */
   claimPort(host: string, port: number): number | undefined;
   openListener(host: string, listener: SimListener): void;
@@ -109,6 +111,7 @@ export class NetworkPort implements Network {
         return;
       }
       const reason = refusalOf(listener, "request", attempt, hands);
+      this.#network.trackExchange(attempt);
       serveHttp({
         attempt,
         options,

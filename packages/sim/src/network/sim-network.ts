@@ -1,7 +1,15 @@
-import { assert, type Network, type Random, type Trace } from "@kvs/env/internal";
+import {
+  assert,
+  type HttpResponse,
+  type Network,
+  type Random,
+  type Trace,
+} from "@kvs/env/internal";
 import { type Incarnation } from "../incarnation.ts";
 import { Scheduler } from "../scheduler.ts";
+import { type Attempt } from "./attempt.ts";
 import { type Fabric } from "./fabric.ts";
+import { resetExchange } from "./http-exchange.ts";
 import { Link, type LinkSettings, QUIET_LINK } from "./link.ts";
 import { NetworkPort, type PortNetwork } from "./network-port.ts";
 import { type Cut, cutsBetween } from "./partitions.ts";
@@ -54,6 +62,8 @@ export class SimNetwork {
   readonly #hosts = new Map<string, HostPorts>();
   readonly #links = new Map<string, Map<string, Link>>();
   readonly #connections = new Set<SimConnection>();
+  /** HTTP requests that have arrived. Those that have ended stay until the next one arrives. */
+  #exchanges: Attempt<HttpResponse>[] = [];
   readonly #fabric: Fabric;
   readonly #ports: PortNetwork;
   readonly #regions = new Map<string, string>();
@@ -184,14 +194,20 @@ export class SimNetwork {
   }
 
   /**
-   * Breaks every connection between two hosts; both sides notice.
+   * Breaks every connection between two hosts; both sides notice. An HTTP request that awaits its
+   * response fails with the outcome `unknown`, and its handler goes on.
    *
    * @returns How many connections broke.
    */
   resetConnections(left: string, right: string): number {
     const sides = this.#sidesBetween(left, right);
     for (const side of sides) side.break();
-    return Math.ceil(sides.length / 2);
+    const exchanges = this.#exchanges.filter(
+      ({ isOver, incarnation, host }) =>
+        !isOver && isSamePair([incarnation.host.name, host], left, right),
+    );
+    for (const exchange of exchanges) resetExchange(exchange);
+    return Math.ceil(sides.length / 2) + exchanges.length;
   }
 
   /**
@@ -300,11 +316,9 @@ export class SimNetwork {
   }
 
   #sidesBetween(left: string, right: string): SimConnection[] {
-    return [...this.#connections].filter((side) => {
-      const here = side.incarnation.host.name;
-      const there = side.remote.host;
-      return (here === left && there === right) || (here === right && there === left);
-    });
+    return [...this.#connections].filter(({ incarnation, remote }) =>
+      isSamePair([incarnation.host.name, remote.host], left, right),
+    );
   }
 
   #makePorts(): PortNetwork {
@@ -321,6 +335,9 @@ export class SimNetwork {
       ephemeralPort: () => this.#ephemeralPort(),
       track: (connection) => this.#connections.add(connection),
       untrack: (connection) => this.#connections.delete(connection),
+      trackExchange: (attempt) => {
+        this.#exchanges = [...this.#exchanges.filter(({ isOver }) => !isOver), attempt];
+      },
       traceOf: this.#options.traceOf,
     };
   }
@@ -340,6 +357,14 @@ export class SimNetwork {
     if (this.#nextPort > PORT_MAX) this.#nextPort = EPHEMERAL_PORT;
     return port;
   }
+}
+
+function isSamePair(
+  [here, there]: readonly [string, string],
+  left: string,
+  right: string,
+): boolean {
+  return (here === left && there === right) || (here === right && there === left);
 }
 
 /** A fault that ends once, by all of `ends`. */

@@ -302,7 +302,7 @@ test("a server that dies before it answers leaves the outcome unknown", async ()
   await simulation.run();
 
   expect(seen).toEqual([
-    expect.objectContaining({ code: "NET_UNREACHABLE", outcome: "unknown", retryable: true }),
+    expect.objectContaining({ code: "NET_REFUSED", outcome: "unknown", retryable: true }),
   ]);
 });
 
