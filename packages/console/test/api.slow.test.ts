@@ -43,7 +43,9 @@ test("a proxy's page and a lost answer are errors with plain words", async () =>
   await expect(api.get("/proxy")).rejects.toMatchObject({
     code: "NOT_API",
     message: "the server responded with status 502",
+    outcome: "none",
   });
+  await expect(api.put("/proxy")).rejects.toMatchObject({ code: "NOT_API", outcome: "unknown" });
   await expect(api.put("/lost")).rejects.toMatchObject({ code: "UNREACHABLE", outcome: "unknown" });
 });
 

@@ -41,7 +41,8 @@ export interface Network {
    *
    * @param url `http://…` or `https://…`.
    * @throws {KvsError} The same errors as `connect`, and `NET_TOO_LARGE` if the body exceeds
-   *   `maxBodyBytes`.
+   *   `maxBodyBytes`. The error's `outcome` is `none` only if the server cannot have received the
+   *   request. The code does not tell: a connection that is reset later also gives `NET_REFUSED`.
    */
   request(url: string, options?: HttpRequestOptions): Promise<HttpResponse>;
   /**
@@ -504,7 +505,7 @@ export const HTTP_BODY_MAX_BYTES: number = 16 << 20;
  *
  * - `NET_ADDRESS_IN_USE`: the port is in use; choose another.
  * - `NET_DENIED`: this process may not listen here, for example on a port below 1024.
- * - `NET_REFUSED` (retryable): the connection was refused; check the address and port.
+ * - `NET_REFUSED` (retryable): the connection was refused or reset; check the address and port.
  * - `NET_UNREACHABLE` (retryable): there is no route to the host, or its name is unknown.
  * - `NET_TIMEOUT` (retryable): the peer did not respond in time.
  * - `NET_TLS`: a certificate or key is invalid, or the TLS handshake failed. `details.isPlainPort` is true if the server

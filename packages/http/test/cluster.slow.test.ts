@@ -30,10 +30,13 @@ interface Cluster {
   /** Waits for a leader. @returns It, and the other nodes that run. */
   roles(this: void): Promise<[leader: string, ...followers: string[]]>;
   crash(this: void, node: string): void;
+  /** Unlike after a crash, which cuts the power, its peers get a reset. */
+  kill(this: void, node: string): void;
   /** Starts a node again that has crashed. */
   restart(this: void, node: string): void;
   wait(this: void, ms: number): Promise<void>;
   readonly servers: Map<string, Server>;
+  readonly simulation: Simulation;
 }
 
 interface ClusterOptions extends Partial<ServerOptions> {
@@ -84,10 +87,15 @@ async function withCluster(
   );
   const clusterOf = ({ network, clock }: Environment): Cluster => ({
     servers,
+    simulation,
     wait: (ms) => sleep(clock, ms),
     crash(name) {
       running.delete(name);
       hosts.get(name)!.crash();
+    },
+    kill(name) {
+      running.delete(name);
+      hosts.get(name)!.kill();
     },
     restart: (name) => hosts.get(name)!.restart(),
     async roles() {
@@ -304,6 +312,26 @@ test.each(Object.entries(NEIGHBOURS))(
       }
     }),
 );
+
+test("a follower never reports the outcome none for a write that its dead leader had replicated", () =>
+  withCluster({}, async ({ ask, roles, kill, restart, wait, simulation }) => {
+    const results = new Set<string>();
+
+    for (let delayMs = 0; delayMs < 2; delayMs += 0.2) {
+      const [leader, follower] = (await roles()) as [string, string];
+      const key = `${SHOP}/keys/after${delayMs}`;
+      const response = ask(follower, `POST ${key}`, { increment: 1 });
+      simulation.after(delayMs, () => kill(leader));
+      const outcome = (await response).body.error?.outcome ?? "applied";
+      await wait(10);
+      restart(leader);
+      await roles();
+      results.add(`${outcome} ${(await ask(follower, `GET ${key}`)).status}`);
+    }
+
+    expect(results).toContain("unknown 200");
+    expect(results).not.toContain("none 200");
+  }));
 
 test("a commit with a key tells its outcome after its leader is gone", () =>
   withCluster({}, async ({ ask, roles, crash }) => {

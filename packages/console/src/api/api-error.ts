@@ -34,8 +34,12 @@ export function isApiError(error: unknown, ...codes: readonly string[]): error i
   return error instanceof ApiError && (codes.length === 0 || codes.includes(error.code));
 }
 
-/** The error in the body of an answer that has failed. */
-export function errorOfAnswer(status: number, text: string): ApiError {
+/**
+ * The error in the body of an answer that has failed.
+ *
+ * @param mayWrite Whether the request can change anything.
+ */
+export function errorOfAnswer(status: number, text: string, mayWrite = false): ApiError {
   try {
     const { error, result } = JSON.parse(text) as { error: ErrorMembers; result?: object };
     // A failed `bulkWrite` also says what it has written.
@@ -46,7 +50,9 @@ export function errorOfAnswer(status: number, text: string): ApiError {
   }
   const words = text.startsWith("<") ? "" : text.trim().slice(0, 300);
   const message = words === "" ? `the server responded with status ${status}` : words;
-  return new ApiError(status, { code: "NOT_API", message, retryable: status >= 429 });
+  // A proxy reports a server error if it has lost the response, and the write may have been applied.
+  const outcome = mayWrite && status >= 500 ? "unknown" : "none";
+  return new ApiError(status, { code: "NOT_API", message, outcome, retryable: status >= 429 });
 }
 
 /** The message of any error, as a sentence. */

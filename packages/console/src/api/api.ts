@@ -141,7 +141,8 @@ export class Api {
       ...(body !== undefined && { body: typeof body === "string" ? body : JSON.stringify(body) }),
     }).catch(() => failConnection(method, signal));
     if (response.ok) return response;
-    const error = errorOfAnswer(response.status, await response.text().catch(() => ""));
+    const text = await response.text().catch(() => "");
+    const error = errorOfAnswer(response.status, text, mayWrite(method));
     if (error.status === 401 && !error.retryable) onLoggedOut?.(error);
     throw error;
   }
@@ -188,12 +189,16 @@ async function* textOf(
   }
 }
 
+function mayWrite(method: Method): boolean {
+  return method !== "GET" && method !== "OPTIONS";
+}
+
 function failConnection(method: Method, signal: AbortSignal | undefined): never {
   signal?.throwIfAborted();
   throw new ApiError(0, {
     code: "UNREACHABLE",
     message: "the server is unreachable; check that it is running",
-    outcome: method === "GET" || method === "OPTIONS" ? "none" : "unknown",
+    outcome: mayWrite(method) ? "unknown" : "none",
     retryable: true,
   });
 }

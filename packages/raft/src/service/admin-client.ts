@@ -23,8 +23,6 @@ import { decodeValue, encodeValue } from "./values.ts";
 export const ADMIN_PATH = "/kvs-raft/1";
 /** A silent node must leave time to ask the others. */
 const ATTEMPT_MS = 2000;
-/** After these, no node has seen the request. */
-const UNSENT_CODES = ["NET_REFUSED", "NET_UNREACHABLE", "NET_TLS"];
 
 export type AdminRequest =
   | ({ readonly type: "join" } & NodeIdentity)
@@ -138,14 +136,14 @@ export class AdminClient {
       const message =
         `unexpected HTTP status ${status}; ` +
         "check the address, and that either all nodes use TLS or none do";
-      return errorResponse(
-        new KvsError("NET_REJECTED", message, { outcome: "none", retryable: true }),
-      );
+      // A handler that has thrown, or a proxy that has lost the response, reports a server error.
+      const outcome = status >= 500 ? "unknown" : "none";
+      return errorResponse(new KvsError("NET_REJECTED", message, { outcome, retryable: true }));
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      const outcome = UNSENT_CODES.includes(error.code) ? "none" : "unknown";
-      const message = withoutCode({ code: error.code, message: describeNetworkError(error) });
-      return errorResponse(new KvsError(error.code, message, { outcome, retryable: true }));
+      const { code, outcome } = error;
+      const message = withoutCode({ code, message: describeNetworkError(error) });
+      return errorResponse(new KvsError(code, message, { outcome, retryable: true }));
     }
   }
 }

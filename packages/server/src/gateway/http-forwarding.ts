@@ -7,8 +7,15 @@
  * 2. Without TLS a member cannot prove who it is, so the caller's credentials go along and are checked again. Credentials that
  *    arrived encrypted are never sent on. With the credentials goes the caller's address, in `X-Forwarded-For`.
  * 3. A request is forwarded once, and only to an address in the lists of members and read replicas.
+ * 4. A request counts as not executed only if the network says that it was not sent, or the member has refused it.
  */
-import { type HttpRequest, type HttpResponse, type Span, isKvsError } from "@kvs/env";
+import {
+  type HttpRequest,
+  type HttpResponse,
+  type KvsError,
+  type Span,
+  isKvsError,
+} from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol/internal";
 import { type KnownCluster, admit, nodesWithData } from "../calls/admit.ts";
 import { FORWARDED_HEADER, NODE_CALLS } from "../calls/node-calls.ts";
@@ -19,8 +26,7 @@ import { type GatewayDependencies } from "./gateway-dependencies.ts";
 const REQUEST_HEADERS = ["if-match", "if-none-match", "idempotency-key", "traceparent"];
 /** Of the connection between the nodes, and not of the answer. */
 const HOP_HEADERS = ["connection", "keep-alive", "transfer-encoding", "content-length", "date"];
-/** These errors come before a connection stands. */
-const NOT_SENT = ["NET_REFUSED", "NET_TLS"];
+const STATUS_HANDLER_FAILED = 500;
 
 export function isForwarded({ headers }: HttpRequest): boolean {
   return headers.has(FORWARDED_HEADER);
@@ -76,14 +82,27 @@ export async function forwardRequest(
     });
   } catch (error) {
     if (!isKvsError(error)) throw error;
-    if (error.outcome === "none" || NOT_SENT.includes(error.code)) return undefined;
-    const message =
-      `the connection to ${member} was lost before that node responded; ` +
-      "retry the request if it is read-only or has an Idempotency-Key";
-    const retryable = method === "GET" || headers.has("idempotency-key");
-    throw protocolError("NOT_LEADER", message, { outcome: "unknown", retryable, cause: error });
+    if (error.outcome === "none") return undefined;
+    throw outcomeUnknown(
+      `the connection to ${member} was lost before that node responded`,
+      request,
+      error,
+    );
   }
-  return passedOn(answer);
+  // Every response of the API has this header. Any other response comes from the member's port.
+  if (answer.headers?.has("x-content-type-options") === true) return passedOn(answer);
+  if (answer.status !== STATUS_HANDLER_FAILED) return undefined;
+  throw outcomeUnknown(`${member} failed while it executed the request`, request);
+}
+
+function outcomeUnknown(
+  problem: string,
+  { method, headers }: HttpRequest,
+  cause?: KvsError,
+): KvsError {
+  const message = `${problem}; retry the request if it is read-only or has an Idempotency-Key`;
+  const retryable = method === "GET" || headers.has("idempotency-key");
+  return protocolError("NOT_LEADER", message, { outcome: "unknown", retryable, cause });
 }
 
 function headersFor(
@@ -99,9 +118,7 @@ function headersFor(
   return headers;
 }
 
-function passedOn({ status, headers, body }: HttpResponse): HttpResponse | undefined {
-  // Every answer of the API has this header. A member with the API off has done nothing.
-  if (headers?.has("x-content-type-options") !== true) return undefined;
+function passedOn({ status, headers = new Map(), body }: HttpResponse): HttpResponse {
   const kept = [...headers].filter(([name]) => !HOP_HEADERS.includes(name));
   return { status, headers: new Map(kept), ...(body && { body }) };
 }
