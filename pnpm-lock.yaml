@@ -2096,6 +2096,9 @@ importers:
       '@kvs/geo':
         specifier: workspace:*
         version: link:../../packages/geo
+      '@kvs/http':
+        specifier: workspace:*
+        version: link:../../packages/http
       '@kvs/mongodb':
         specifier: workspace:*
         version: link:../../packages/mongodb

@@ -67,6 +67,19 @@ test(
 );
 
 test(
+  "a write that a follower forwards over HTTP has the outcome that the follower reports",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canRoll: false };
+    const plain = { hasIndexes: false, requestBytes: undefined, losesMounts: false };
+    const busy = { hasHttpWrites: true, thinkMs: 100, safetyMs: 3000 };
+    const overrides = { ...calm, ...plain, ...busy, nodes: ["n1", "n2", "n3"] };
+
+    await runListedSeeds(directed("HTTP", overrides), ["cluster.http-unknown"]);
+  },
+);
+
+test(
   "transactions that read fields by projections are serializable",
   { timeout: TIMEOUT_MS },
   async () => {

@@ -6,6 +6,7 @@ import { ClusterRun } from "./cluster/cluster-run.ts";
 import { FULL_FOLLOWERS_FAULT } from "./cluster/full-followers.ts";
 import { MISSING_DISK_FAULT } from "./cluster/missing-disk.ts";
 import { ADDRESS_FAULT } from "./cluster/new-addresses.ts";
+import { NODE_RESET_FAULT } from "./cluster/node-resets.ts";
 import { ROLLING_FAULT } from "./cluster/rolling-restart.ts";
 import { FLOOD_FAULT } from "./disk-space.ts";
 import { SLOW_READS_FAULT, hasSlowReads } from "./slow-reads.ts";
@@ -17,6 +18,8 @@ const SEEDS_PER_SCHEDULE = 5;
 const SEEDS_PER_FIELD_LISTS = 8;
 /** One in so many seeds has the workload `HotTransactions`. */
 const SEEDS_PER_HOT_TRANSACTIONS = 4;
+/** One in so many seeds has the workload `HttpWrites`. */
+const SEEDS_PER_HTTP_WRITES = 4;
 
 /** Whole clusters of the real server, with the real client, under every fault that connections endure. */
 export const clusterScenario: Scenario = {
@@ -45,6 +48,7 @@ export const clusterScenario: Scenario = {
     CLIENT_FAULT,
     SILENT_CLIENT_FAULT,
     BUSY_LEADER_FAULT,
+    NODE_RESET_FAULT,
     ROLLING_FAULT,
     MISSING_DISK_FAULT,
     ADDRESS_FAULT,
@@ -58,6 +62,7 @@ export const clusterScenario: Scenario = {
       verifies: seed % SEEDS_PER_SCHEDULE === SEEDS_PER_SCHEDULE - 1,
       hasFieldLists: seed % SEEDS_PER_FIELD_LISTS === 0,
       hasHotTransactions: seed % SEEDS_PER_HOT_TRANSACTIONS === SEEDS_PER_HOT_TRANSACTIONS - 1,
+      hasHttpWrites: seed % SEEDS_PER_HTTP_WRITES === 1,
       hasSlowReads: hasSlowReads(seed),
       // Transfers end transactions, so they would hide whether a leader can stay.
       ...(seed % SEEDS_PER_STRESS === 0 && { hasStress: true, canTransfer: false }),

@@ -54,6 +54,8 @@ export interface ClusterKnobs {
   readonly hasFieldLists?: boolean;
   /** Whether the run has the workload `HotTransactions`, and a `ChainBreaker`. */
   readonly hasHotTransactions?: boolean;
+  /** Whether clients also write over HTTP, through any node, and the run has `NodeResets`. */
+  readonly hasHttpWrites?: boolean;
   /** Whether scheduled verifications run during the faults. */
   readonly verifies?: boolean;
   /** Whether the run has a phase of `Stress`. */

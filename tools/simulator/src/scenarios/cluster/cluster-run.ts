@@ -30,6 +30,8 @@ import { DurableAnswers } from "./durable-answers.ts";
 import { fillFollowers } from "./full-followers.ts";
 import { MissingDisk } from "./missing-disk.ts";
 import { NewAddresses } from "./new-addresses.ts";
+import { DATABASE } from "./node-process.ts";
+import { NodeResets } from "./node-resets.ts";
 import { auditReplicas } from "./replica-audit.ts";
 import { RollingRestart } from "./rolling-restart.ts";
 import { RunDriver } from "./run-driver.ts";
@@ -37,6 +39,7 @@ import { type Workload } from "./workload.ts";
 import { FieldLists } from "./workloads/field-lists.ts";
 import { HotKeys } from "./workloads/hot-keys.ts";
 import { HotTransactions } from "./workloads/hot-transactions.ts";
+import { HttpWrites } from "./workloads/http-writes.ts";
 import { LongValues } from "./workloads/long-values.ts";
 import { createWorkloads } from "./workloads/workloads.ts";
 
@@ -76,6 +79,7 @@ export class ClusterRun {
     const knobs = { ...drawClusterKnobs(this.#random.split("knobs")), ...overrides };
     const { diskBytes, requestBytes, hasIndexes } = knobs;
     const workloads = workloadsOf(knobs, seed, () => hasBeenFull(this.simulation));
+    if (knobs.hasHttpWrites === true) workloads.push(new HttpWrites(() => this.#databaseUrls()));
     this.#workloads = [...workloads, ...(extension?.workloads ?? [])];
     this.simulation = new Simulation({
       seed,
@@ -151,11 +155,17 @@ export class ClusterRun {
     this.#healCore(nemesis);
   }
 
+  #databaseUrls(): string[] {
+    const { fleet } = this;
+    return fleet.deps.knobs.nodes.map(
+      (name) => `http://${name}:${fleet.portOf(name)}/v1/databases/${DATABASE}`,
+    );
+  }
+
   /** Faults that a nemesis does not know. */
   #startTroubles(): Trouble[] {
     const { fleet, simulation } = this;
     const { cutsMs, canRoll, losesMounts, canMove, diskBytes, nodes } = fleet.deps.knobs;
-    const { hasHotTransactions, fillsFollowers } = fleet.deps.knobs;
     const random = this.#random.split("troubles");
     const troubles = this.#extension?.startTroubles() ?? [];
     if (cutsMs !== undefined) {
@@ -178,14 +188,23 @@ export class ClusterRun {
       addresses.start();
       troubles.push(addresses);
     }
-    if (hasHotTransactions === true && nodes.length > 1 && !fillsFollowers) {
-      const breaker = new ChainBreaker(fleet, random.split("chains"));
-      breaker.start();
-      troubles.push(breaker);
-    }
+    troubles.push(...this.#startLinkTroubles(random));
     for (const name of diskBytes === undefined ? [] : nodes) {
       troubles.push(new DiskSpace(simulation, fleet.host(name), random.split(name)));
     }
+    return troubles;
+  }
+
+  /** Faults between a busy leader and its followers, for the workloads that they concern. */
+  #startLinkTroubles(random: Random): Trouble[] {
+    const { fleet } = this;
+    const { hasHotTransactions, hasHttpWrites, fillsFollowers, nodes } = fleet.deps.knobs;
+    if (nodes.length === 1 || fillsFollowers) return [];
+    const troubles = [
+      ...(hasHotTransactions === true ? [new ChainBreaker(fleet, random.split("chains"))] : []),
+      ...(hasHttpWrites === true ? [new NodeResets(fleet, random.split("resets"))] : []),
+    ];
+    for (const trouble of troubles) trouble.start();
     return troubles;
   }
 

@@ -1,4 +1,5 @@
 import { type Environment, MemoryBudget } from "@kvs/env";
+import { createHttpGateway } from "@kvs/http";
 import { ReplicatedNode, type ReplicatedNodeOptions, Server } from "@kvs/server";
 import { auditIndexes } from "../documents/audit-indexes.ts";
 import { auditRepeatedly, drawHistoryMs, withSmallThresholds } from "../model/small-thresholds.ts";
@@ -67,6 +68,7 @@ export async function runNode(
     port: fleet.portOf(name),
     nodeId: name,
     insecure: true,
+    httpGateway: () => createHttpGateway(environment),
     limits: { transactionTimeoutMsMax: TRANSACTION_TIMEOUT_MS },
   });
   fleet.opened(name, node);
