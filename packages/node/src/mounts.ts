@@ -30,13 +30,13 @@ export function readMounts(read: SystemFiles): Mount[] {
 }
 
 /**
- * The innermost mount that holds a path. Of two at one folder, the later one covers the earlier.
+ * The innermost mount that holds a path, or is mounted at it. Of two at one folder, the later one covers the earlier.
  *
  * @param path Absolute, and without links.
  */
 export function mountOf(read: SystemFiles, path: string): Mount | undefined {
   return readMounts(read)
-    .filter(({ point }) => path.startsWith(point.replace(/\/?$/, "/")))
+    .filter(({ point }) => `${path}/`.startsWith(point.replace(/\/?$/, "/")))
     .toSorted((a, b) => a.point.length - b.point.length)
     .at(-1);
 }

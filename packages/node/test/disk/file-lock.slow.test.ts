@@ -1,8 +1,8 @@
 import { noTrace } from "@kvs/env/internal";
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cp, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { cp, readFile, realpath, rename, rm, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
@@ -344,11 +344,12 @@ function withMounts(table: string): string[] {
 }
 const canMount = isLinux && spawnSync("unshare", [...withMounts(HOLDER), "-e", ""]).status === 0;
 
-test.skipIf(!canMount)(
-  "a host folder of Docker Desktop can be locked only with KVS_SINGLE_PROCESS=1",
-  async () => {
+test.skipIf(!canMount).for(["at", "above"])(
+  "a host folder of Docker Desktop that is mounted %s the folder can be locked only with KVS_SINGLE_PROCESS=1",
+  async (place) => {
     const { path } = await lockPath();
-    await writeFile(`${path}.table`, "1 0 0:1 / / rw - fakeowner /run/host_mark/Users rw\n");
+    const point = place === "at" ? await realpath(dirname(path)) : "/";
+    await writeFile(`${path}.table`, `1 0 0:1 / ${point} rw - fakeowner /run/host_mark/Users rw\n`);
 
     const command = [...withMounts(`${path}.table`), HOLDER, path];
     const lock = (variables: object): string =>

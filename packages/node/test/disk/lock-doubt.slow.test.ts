@@ -12,14 +12,15 @@ const TABLE = String.raw`20 1 0:50 / / rw,relatime master:1 - overlay overlay rw
 `;
 
 test.for([
-  ["/data/kvs/lock", "Docker Desktop"],
-  ["/my notes/lock", "Docker Desktop"],
-  ["/old/lock", "mounted with nolock"],
-  ["/share/lock", "mounted with nobrl"],
-] as const)("the lock of %s is in doubt: %s", ([path, cause]) => {
+  ["/data", "Docker Desktop"],
+  ["/data/kvs", "Docker Desktop"],
+  ["/my notes", "Docker Desktop"],
+  ["/old", "mounted with nolock"],
+  ["/share", "mounted with nobrl"],
+] as const)("a lock in %s is in doubt: %s", ([path, cause]) => {
   expect(lockDoubtIn(TABLE, path)).toContain(cause);
 });
 
-test.for(["/database/lock", "/data/volume/lock", "/nfs/lock"])("the lock of %s holds", (path) => {
+test.for(["/database", "/data/volume", "/nfs"])("a lock in %s holds", (path) => {
   expect(lockDoubtIn(TABLE, path)).toBeUndefined();
 });
