@@ -1,5 +1,6 @@
 /** The public names, and those for the other packages of KVS, which may change in any release. */
 export * from "./index.ts";
+export { AppendBuffer } from "./append-buffer.ts";
 export { type SegmentCheck, checkWal } from "./check.ts";
 export { toLsn } from "./geometry.ts";
 export { dumpWal } from "./inspect.ts";

@@ -39,6 +39,7 @@ import {
   FLAGS_MAX,
   FRAGMENT_HEADER_BYTES,
   type FragmentHeader,
+  SEALED_FRAGMENT,
   WHOLE_RECORD,
   emptyHeader,
   readFragmentHeader,
@@ -58,6 +59,8 @@ export interface Tail {
   readonly lsn: Lsn;
   /** Start of that record. Undefined if it begins before the part of the log that was read. */
   readonly lastStart: number | undefined;
+  /** Whether that record is encrypted. */
+  readonly isSealed: boolean;
   /** What the last fragment proves durable: at most `lsn`. */
   readonly provenLsn: Lsn;
   /** The highest epoch of any sound fragment, also behind the end: the next must be higher. */
@@ -87,7 +90,7 @@ export async function findTail(
   hooks: TestHooks,
   knownRecord?: number,
 ): Promise<Tail> {
-  const { cursor, rejection, provenLsn, lastStart } = await walkTail(source, knownRecord);
+  const { cursor, rejection, provenLsn, lastStart, isSealed } = await walkTail(source, knownRecord);
   await requireLastFile(source, cursor.position);
   const search = new Lookahead(source, cursor.position, cursor.epoch);
   const proof = await search.run();
@@ -101,6 +104,7 @@ export async function findTail(
   return {
     lsn: cursor.recordLsn,
     lastStart,
+    isSealed,
     provenLsn: toLsn(Math.min(provenLsn, cursor.recordLsn)),
     epoch: Math.max(cursor.epoch, search.highestEpoch),
     isTorn,
@@ -140,7 +144,7 @@ export function damagedAt(
 }
 
 /** What a walk to the end of the log has found. */
-interface Walk extends Pick<Tail, "rejection" | "lastStart"> {
+interface Walk extends Pick<Tail, "rejection" | "lastStart" | "isSealed"> {
   readonly cursor: LogCursor;
   readonly provenLsn: number;
 }
@@ -206,11 +210,16 @@ async function walkToEnd(cursor: LogCursor, provenAtStart: number): Promise<Walk
   let provenLsn = provenAtStart;
   let openStart: number | undefined;
   let lastStart: number | undefined;
+  let isSealed = false;
   for (;;) {
     const step = cursor.step() ?? (await cursor.next());
-    if (step.type === "rejection") return { cursor, rejection: step, provenLsn, lastStart };
+    if (step.type === "rejection")
+      return { cursor, rejection: step, provenLsn, lastStart, isSealed };
     if ((step.flags & FIRST_FRAGMENT) !== 0) openStart = step.start;
-    if (cursor.recordLsn === step.lsn) lastStart = openStart;
+    if (cursor.recordLsn === step.lsn) {
+      lastStart = openStart;
+      isSealed = (step.flags & SEALED_FRAGMENT) !== 0;
+    }
     provenLsn = Math.max(provenLsn, step.start - step.syncedDistance);
   }
 }

@@ -105,8 +105,15 @@ export function currentKeyUnknown(keyId: number): KvsError<WalErrorCode> {
 export function notAuthentic(place: SealedPlace): KvsError<WalErrorCode> {
   const message =
     `the record in ${place.path} at offset ${place.offset} failed authentication with key ${place.keyId}; ` +
-    "check who has write access to the disk, and restore the log from a backup or a replica";
+    "open the log with the keys that it was written with; if these are the right keys, the record " +
+    "was tampered with, so restore the log from a backup or a replica";
   return new KvsError("WAL_NOT_AUTHENTIC", message, { outcome: "none", details: { ...place } });
+}
+
+/** A write is refused because the newest record cannot be decrypted, as `cause` explains. */
+export function wrongKeys(cause: KvsError): KvsError {
+  const message = `nothing was appended, because the newest record cannot be decrypted: ${withoutCode(cause)}`;
+  return new KvsError(cause.code, message, { outcome: "none", details: cause.details, cause });
 }
 
 /** The records asked for were dropped by `truncateBefore`. */

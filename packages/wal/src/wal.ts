@@ -3,6 +3,7 @@ import {
   type KvsError,
   aBoolean,
   badArgument,
+  isKvsError,
   numberFrom,
   requireArray,
   requireBytes,
@@ -34,7 +35,7 @@ import {
   requireSpaceRequest,
   writeOptions,
 } from "./wal-arguments.ts";
-import { busy, closed, recordTooLarge } from "./wal-error.ts";
+import { busy, closed, recordTooLarge, wrongKeys } from "./wal-error.ts";
 import {
   RECORD_BYTES_MAX,
   type ResolvedWalOptions,
@@ -58,6 +59,8 @@ import { type WalStats, collectWalStats } from "./wal-stats.ts";
  * 3. Opening the log cuts off a torn tail. Damage to bytes that are known to have been durable is
  *    never cut off, and throws `WAL_DAMAGED`.
  * 4. After `WAL_SYNC_FAILED`, the log accepts nothing more. Restart the process and reopen the log.
+ * 5. If the newest record is encrypted, the log takes writes only if its keys can decrypt that
+ *    record. Otherwise no set of keys could read the whole log afterwards.
  *
  * The caller of `Wal.open` owns the log's directory. If a second process might open it too, hold a
  * lock with `Disk.lock`, or use `openWal`, which does that for you.
@@ -73,6 +76,8 @@ export class Wal implements AsyncDisposable {
   readonly #readers: DurableRecords;
   readonly #maxRecordBytes: number;
   #closing: Promise<void> | undefined;
+  /** Why the newest record cannot be decrypted. See invariant 5. */
+  #keyError: KvsError | undefined;
 
   private constructor(deps: WalDependencies) {
     this.#deps = deps;
@@ -97,7 +102,23 @@ export class Wal implements AsyncDisposable {
    */
   static async open(environment: Environment, options: WalOptions): Promise<Wal> {
     anEnvironment("environment", environment);
-    return new Wal(await openParts(environment, resolveWalOptions(options)));
+    const resolved = resolveWalOptions(options);
+    const log = await openLog(environment, resolved);
+    const wal = new Wal(await openParts(environment, resolved, log));
+    try {
+      if (log.tail.isSealed) wal.#keyError = await findKeyError(wal.#deps);
+    } catch (error) {
+      await wal.close();
+      throw error;
+    }
+    wal.#acceptWrites();
+    return wal;
+  }
+
+  #acceptWrites(): void {
+    const keyError = this.#keyError;
+    if (keyError === undefined) this.#buffer.accept();
+    else this.#buffer.refuse(() => wrongKeys(keyError));
   }
 
   /**
@@ -108,9 +129,9 @@ export class Wal implements AsyncDisposable {
    * @param payload Copied during the call, so you may reuse the buffer at once.
    * @returns The record's position, which `read` and `records` accept.
    * @throws {KvsError} `WAL_DISK_FULL` (retryable), `WAL_RECORD_TOO_LARGE`, `WAL_SYNC_FAILED`,
-   *   `WAL_CLOSED`; `WAL_BUSY` or `WAL_DISCARDED` because of `truncateAfter`. If the error's
-   *   `outcome` is `"none"`, the record was not written. If it is `"unknown"`, the record may still
-   *   appear.
+   *   `WAL_CLOSED`; `WAL_BUSY` or `WAL_DISCARDED` because of `truncateAfter`; `WAL_KEY_UNKNOWN` or
+   *   `WAL_NOT_AUTHENTIC` if the keys cannot decrypt the newest record. If the error's `outcome` is
+   *   `"none"`, the record was not written. If it is `"unknown"`, the record may still appear.
    *
    * @example
    * ```ts
@@ -674,9 +695,13 @@ export class Wal implements AsyncDisposable {
     this.#buffer.refuse(() => busy("truncateAfter"));
     try {
       await (archiver?.paused(cut) ?? cut());
+      const keyError = this.#keyError;
+      // The cut is done, so a failed read must not fail it. Writes then stay refused.
+      if (keyError !== undefined)
+        this.#keyError = await findKeyError(this.#deps).catch(() => keyError);
     } finally {
       lookup.forget();
-      if (this.failure === undefined) this.#buffer.accept();
+      if (this.failure === undefined) this.#acceptWrites();
     }
   }
 
@@ -767,8 +792,8 @@ export interface WalDependencies {
 async function openParts(
   environment: Environment,
   options: ResolvedWalOptions,
+  log: OpenLog,
 ): Promise<WalDependencies> {
-  const log = await openLog(environment, options);
   const { segments, tail } = log;
   try {
     const keyUsage: KeyUsage = new KeyUsage(segments, () => Math.min(tail.lsn, commit.durableLsn));
@@ -796,6 +821,17 @@ async function openParts(
     await segments.close();
     throw error;
   }
+}
+
+/** Returns why the newest record cannot be decrypted, if the keys are the cause. */
+async function findKeyError({ buffer, lookup }: WalDependencies): Promise<KvsError | undefined> {
+  try {
+    if (buffer.lastStart < buffer.lsn) await lookup.read(buffer.lastStart);
+  } catch (error) {
+    if (isKvsError(error, "WAL_KEY_UNKNOWN", "WAL_NOT_AUTHENTIC")) return error;
+    if (!isKvsError(error, "WAL_DAMAGED", "WAL_TRUNCATED")) throw error;
+  }
+  return undefined;
 }
 
 type BaseDependencies = Pick<WalDependencies, "environment" | "options" | "segments" | "commit">;

@@ -267,6 +267,59 @@ test("a wrong key under the right number is not authentic", async () => {
   );
 });
 
+const FOREIGN = toyCiphers.aes256Gcm(new Uint8Array(KEY_BYTES).fill(9));
+
+test.each<[string, Partial<WalOptions>, string]>([
+  ["a wrong key", { keys: { currentId: 1, cipherOf: () => FOREIGN } }, "WAL_NOT_AUTHENTIC"],
+  [
+    "only another key",
+    { keys: { currentId: 2, cipherOf: (id) => (id === 2 ? FOREIGN : undefined) } },
+    "WAL_KEY_UNKNOWN",
+  ],
+  ["no keys", {}, "WAL_KEY_UNKNOWN"],
+])("a log that is opened with %s takes no write", async (_, options, code) => {
+  for (const [length, sealBlockBytes] of [
+    [60, 0],
+    [60, 4096],
+    [20_000, 0],
+  ] as const) {
+    const storage = newStorage();
+    const right = { keys: new TestKeys(), sealBlockBytes };
+    const first = await openWal(storage, right);
+    for (const index of [1, 2]) first.append(1, payloadOf(index, length));
+    await first.close();
+
+    const wrong = await openWal(storage, options);
+
+    await expect(wrong.write(payloadOf(9, 60))).rejects.toMatchObject({ code, outcome: "none" });
+    await wrong.close();
+    const again = await openWal(storage, right);
+    again.append(1, payloadOf(3, length));
+    await again.close();
+    expect(await readAll(await openWal(storage, right))).toHaveLength(3);
+  }
+});
+
+test("a log takes writes again once truncateAfter has removed the records of a lost key", async () => {
+  const storage = newStorage();
+  const keys = new TestKeys();
+  const first = await openWal(storage, { keys });
+  const readableEnd = first.append(1, payloadOf(1, 60));
+  keys.currentId = 2;
+  const lostEnd = first.append(1, payloadOf(2, 60));
+  first.append(1, payloadOf(3, 60));
+  await first.close();
+  keys.currentId = 1;
+  keys.destroyed.add(2);
+  const wal = await openWal(storage, { keys });
+
+  await wal.truncateAfter(lostEnd);
+  expect(() => wal.append(1, payloadOf(4, 60))).toThrow("the newest record cannot be decrypted");
+  await wal.truncateAfter(readableEnd);
+
+  expect(wal.append(1, payloadOf(4, 60))).toBe(lostEnd);
+});
+
 test("an unsealed record is refused where every one must be sealed", async () => {
   const storage = newStorage();
   const wal = await openWal(storage);

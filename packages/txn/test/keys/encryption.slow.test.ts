@@ -1,7 +1,7 @@
 import { type Cipher, type Ciphers, type Environment, KvsError, createRandom } from "@kvs/env";
 import { InstantWorld, type SimStorage } from "@kvs/sim/internal";
-import { Wal } from "@kvs/wal";
-import { expect, test } from "vitest";
+import { AppendBuffer, Wal } from "@kvs/wal/internal";
+import { expect, test, vi } from "vitest";
 
 import { Store, type StoreOptions, restoreCopy } from "../../src/index.ts";
 import { listKeys } from "../../src/keys/key-ring.ts";
@@ -156,6 +156,8 @@ test("once all is sealed, a record that somebody without the key puts into the l
   );
   const world = new InstantWorld(storage, {});
   await world.run(async (environment) => {
+    // A forger's program does not refuse to write without the key.
+    using _refuse = vi.spyOn(AppendBuffer.prototype, "refuse").mockReturnValue();
     const log = await Wal.open(environment, { path: "store/log" });
     log.append(1, new Uint8Array(20));
     await log.close();
