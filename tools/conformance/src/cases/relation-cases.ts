@@ -1,5 +1,11 @@
 import assert from "node:assert/strict";
-import { type Database, type TypedDatabase, defineDatabase, migrate } from "@kvs/protocol";
+import {
+  type Collection,
+  type Database,
+  type TypedDatabase,
+  defineDatabase,
+  migrate,
+} from "@kvs/protocol";
 import * as z from "zod";
 import { type ConformanceCase } from "../conformance-case.ts";
 import { expectError } from "../expect-error.ts";
@@ -232,6 +238,36 @@ export const RELATION_CASES: readonly ConformanceCase[] = [
       await nodes.insertMany([{ _id: "a" }, { _id: "b", parent: "a" }]);
       const found = await nodes.findOne({ parent: "a" }, { with: { parent: true }, exact: true });
       assert.deepEqual(found, { _id: "b", parent: { _id: "a" } });
+    },
+  },
+  {
+    name: "a filter, sort or projection with a path into a relation is refused",
+    async run(database) {
+      const db = await shopIn(database);
+      const queries: [object, RegExp][] = [
+        [{ projection: { "customer.credit": 0 } }, /projection .* "customer\.credit"/u],
+        [{ projection: { customer: { credit: 0 } } }, /projection .* "customer"/u],
+        [{ projection: { customer: 0 } }, /projection .* "customer"/u],
+        [{ projection: ["customer.name"] }, /projection .* "customer\.name"/u],
+        [{ filter: { $or: [{ "customer.name": "Ada" }] } }, /filter .* "customer\.name"/u],
+        [{ filter: { $expr: { $eq: ["$customer.name", "Ada"] } } }, /filter .* "customer\.name"/u],
+        [{ sort: { "customer.name": 1 } }, /sort .* "customer\.name"/u],
+      ];
+      const find = (name: "orders" | "customers", query: object): Promise<unknown[]> =>
+        (db.collection(name) as unknown as Collection<object>).find(query).toArray();
+
+      for (const [query, cause] of queries) {
+        const related = { ...query, with: { customer: true } };
+        for (const call of [
+          async () => find("orders", related),
+          async () => find("customers", { with: { orders: related } }),
+        ])
+          assert.match((await expectError("BAD_OPTION", call)).message, cause);
+      }
+
+      const plain = { filter: { customerId: "bob" }, projection: { _id: 0, customer: 1 } };
+      const found = await find("orders", { ...plain, with: { customer: true } });
+      assert.deepEqual(found, [{ customer: BOB }]);
     },
   },
   {

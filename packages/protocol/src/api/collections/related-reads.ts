@@ -7,7 +7,7 @@ import { closestName, quote } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
 import type { FoundDocument } from "../../data/encoded.ts";
-import { type FindQuery, plainLimit, sortPairs } from "../../data/query-spelling.ts";
+import { type FindQuery, givenMembers, plainLimit, sortPairs } from "../../data/query-spelling.ts";
 import {
   type Batches,
   type CallerContext,
@@ -51,7 +51,7 @@ const RELATED_OPTIONS: KnownOptions<RelatedOptions> = new KnownOptions('a relati
 /** A value of `with`, resolved against the definition. A typed handle passes it on in place of that value. */
 export class RelatedReads {
   readonly #longs: RestoreLongs | undefined;
-  readonly #relations: { name: string; isOne: boolean; nested: RelatedReads }[] = [];
+  readonly #relations: (NamedRelation & { isOne: boolean; nested: RelatedReads })[] = [];
   readonly #lookups: object[] = [];
 
   /** @param at The place of `given` in the query, for messages. @throws {KvsError} `BAD_OPTION`, `QUERY_…`. */
@@ -80,8 +80,42 @@ export class RelatedReads {
       ...nested.#lookups,
       ...projectionOf(options.projection, nested.isEmpty),
     ];
+    nested.#refusePathsInto(options);
     this.#lookups.push({ $lookup: { from, localField, foreignField, as: name, pipeline } });
-    this.#relations.push({ name, isOne, nested });
+    this.#relations.push({ ...relation, isOne, nested });
+  }
+
+  /**
+   * A filter and a sort see only the stored document, and a projection keeps related documents
+   * whole. Each would ignore a path into a relation.
+   */
+  #refusePathsInto({ filter, sort, projection }: RelatedOptions): void {
+    if (this.isEmpty) return;
+    const selecting = [...pathsOfFilter(filter), ...sortPairs(sort ?? {}).map(([path]) => path)];
+    const projected = Array.isArray(projection)
+      ? projection.map((path) => [String(path), true] as const)
+      : (givenMembers(projection) ?? []);
+    for (const { name, at, localField = "_id" } of this.#relations) {
+      const isInside = (path: string): boolean => `${path}.`.startsWith(`${name}.`);
+      // A relation may replace the stored field that has its key.
+      const selected = isInside(localField) ? undefined : selecting.find(isInside);
+      if (selected !== undefined) {
+        const message =
+          `a filter or sort must not use ${quote(selected)}, because ${quote(name)} is a relation; ` +
+          `select the related documents in "${at}", or use a pipeline with $lookup`;
+        throw badArgument("with", message);
+      }
+      const [shaped] =
+        projected.find(
+          ([path, value]) => isInside(path) && !(path === name && isIncluded(value)),
+        ) ?? [];
+      if (shaped !== undefined) {
+        const message =
+          `a projection must not change ${quote(shaped)}, because ${quote(name)} is a relation; ` +
+          `pass a projection in "${at}", as in {with: {${name}: {projection: {…}}}}`;
+        throw badArgument("with", message);
+      }
+    }
   }
 
   get isEmpty(): boolean {
@@ -95,6 +129,7 @@ export class RelatedReads {
         return inner.execute(request, context);
       const query = request.query as FindQuery;
       const members = Object.entries(queryDocument(query)).filter(([, each]) => each !== undefined);
+      this.#refusePathsInto(query);
       const isPage = request.type === "page";
       const operand = { ...Object.fromEntries(members), isPage, pipeline: this.#lookups };
       const { maxTimeMS = 0 } = query;
@@ -143,6 +178,28 @@ function projectionOf(projection: RelatedOptions["projection"], isLeaf: boolean)
   const values = Object.values(projection);
   const hasOnlyFlags = values.length > 0 && values.every(isFlag);
   return [{ [hasOnlyFlags && isLeaf ? "$project" : PROJECT_RELATED_STAGE]: projection }];
+}
+
+/** The paths that a filter tests. The filter must have passed the check of its depth. */
+function pathsOfFilter(filter: unknown): string[] {
+  return (givenMembers(filter) ?? []).flatMap(([name, value]) => {
+    if (name === "$expr") return pathsOfExpression(value);
+    if (!name.startsWith("$")) return [name];
+    return Array.isArray(value) ? value.flatMap(pathsOfFilter) : [];
+  });
+}
+
+function pathsOfExpression(expression: unknown): string[] {
+  if (typeof expression === "string")
+    return expression.startsWith("$") ? [expression.slice(1)] : [];
+  if (Array.isArray(expression)) return expression.flatMap(pathsOfExpression);
+  return (givenMembers(expression) ?? []).flatMap(([name, operand]) =>
+    name === "$literal" ? [] : pathsOfExpression(operand),
+  );
+}
+
+function isIncluded(value: unknown): boolean {
+  return isFlag(value) && Boolean(value);
 }
 
 function isFlag(value: unknown): boolean {
