@@ -322,6 +322,25 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a replacement whose fields are all undefined is refused, and an empty one is not",
+    async run(database) {
+      const notes = database.collection<object>("notes");
+      await notes.insert({ _id: "n", owner: "ada", size: 1 });
+
+      for (const empty of [{ owner: undefined }, { _id: "n", owner: undefined, size: undefined }]) {
+        await expectError("QUERY_BAD_OPERAND", () => notes.update("n", empty));
+        await expectError("QUERY_BAD_OPERAND", () => notes.replaceOne({}, empty));
+        await expectError("QUERY_BAD_OPERAND", () => notes.findOneAndReplace({}, empty));
+      }
+
+      assert.deepEqual(await notes.get("n"), { _id: "n", owner: "ada", size: 1 });
+      await notes.update("n", { owner: undefined, size: null });
+      assert.deepEqual(await notes.get("n"), { _id: "n", size: null });
+      await notes.update("n", {});
+      assert.deepEqual(await notes.get("n"), { _id: "n" });
+    },
+  },
+  {
     name: "names that begin with $ are data in what is stored",
     async run(database) {
       const schemas = database.collection<object>("schemas");

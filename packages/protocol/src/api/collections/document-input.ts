@@ -1,7 +1,9 @@
 import {
+  type AnyDocument,
   type DocumentValue,
   bsonTypeOf,
   isDocument,
+  memberOf,
   toExact,
   utf8Length,
 } from "@kvs/codec/internal";
@@ -129,17 +131,26 @@ function namesOf(document: object): Iterable<string> {
  * replacement has an update operator, or only names that begin with `$`, which may be misspelt operators. Other
  * documents may use such names as data, as JSON schemas do: `{$schema: …, type: …}`.
  *
- * @throws {KvsError} `QUERY_UNSUPPORTED`.
+ * A replacement whose fields are all `undefined` is refused too, because it would erase the document.
+ *
+ * @throws {KvsError} `QUERY_UNSUPPORTED`, `QUERY_BAD_OPERAND`.
  */
 export function checkReplacement(document: object): void {
   let operator: string | undefined;
   let hasData = false;
+  let hasValue = false;
   for (const name of namesOf(document)) {
+    hasValue ||= name !== "_id" && memberOf(document as AnyDocument, name) !== undefined;
     if (!name.startsWith("$")) hasData ||= name !== "_id";
     else if (UPDATE_OPERATORS.has(name)) throw updateUnsupported(name);
     else operator ??= name;
   }
   if (operator !== undefined && !hasData) throw updateUnsupported(operator);
+  if (hasValue || !hasData) return;
+  const message =
+    "a replacement must have a value, but all its fields are undefined, which would erase the document; " +
+    "to change individual fields, use operators such as $set, and to erase all fields, pass {}";
+  throw new KvsError("QUERY_BAD_OPERAND", message, { outcome: "none" });
 }
 
 function updateUnsupported(name: string): Error {

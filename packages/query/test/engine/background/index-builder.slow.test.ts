@@ -529,7 +529,8 @@ test.each([
 ])("a unique build fails for a duplicate in $place", ({ ids, values, options }) =>
   withShortSlices(async ({ things }) => {
     await fill(things, 700);
-    for (const [at, _id] of ids.entries()) await things.update(_id, { u: values[at] });
+    for (const [at, _id] of ids.entries())
+      await things.update(_id, values[at] === undefined ? {} : { u: values[at] });
 
     const built = things.createIndex("u", { unique: true, ...options });
 
@@ -553,7 +554,7 @@ test.each<[string, object, unknown]>([
 ])("a unique build of %s accepts omitted twins, and a key twice in one array", (_, options, u) =>
   withShortSlices(async ({ things, store }) => {
     await fill(things, 100);
-    for (const _id of [3, 4, 50]) await things.update(_id, { u });
+    for (const _id of [3, 4, 50]) await things.update(_id, u === undefined ? {} : { u });
     await things.update(60, { u: [60, 60, 60.5, 60] });
 
     await things.createIndex("u", { unique: true, ...options });
