@@ -56,6 +56,7 @@ export class KnownOptions<T extends object> {
   read(options: T | undefined): T {
     if (options === undefined) return NONE as T;
     if (typeof options !== "object" || options === null) throw this.#noObject(options);
+    if (options.constructor !== Object && isBuiltIn(options)) throw this.#noObject(options);
     for (const name in options) {
       if (!this.#plainNames.has(name)) this.#check(options, name);
     }
@@ -93,6 +94,12 @@ export class KnownOptions<T extends object> {
       ? "no options are supported yet"
       : `valid options: ${[...this.#names].join(", ")}`;
   }
+}
+
+/** Whether a value keeps its data outside its properties, as a `Date`, a `Map` and a promise do. */
+function isBuiltIn(value: object): boolean {
+  const hasTag = Object.prototype.toString.call(value) !== "[object Object]";
+  return hasTag && Object.keys(value).length === 0;
 }
 
 function capitalised(sentence: string): string {

@@ -341,6 +341,17 @@ export const INPUT_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a Date or a Map in place of options is refused",
+    async run(database) {
+      const filter = new Map([["owner", "ada"]]) as never;
+
+      await expectError("BAD_OPTION", () => database.queue("mail").add({}, new Date(0) as never));
+      await expectError("BAD_OPTION", async () =>
+        database.collection("notes").find(filter).toArray(),
+      );
+    },
+  },
+  {
     name: "names that begin with $ are data in what is stored",
     async run(database) {
       const schemas = database.collection<object>("schemas");
