@@ -17,6 +17,7 @@ import { isArray } from "../language/filter/value-kind.ts";
 import type { Clause, CompiledRules, Operation, Rule } from "../language/rules/compiled-rules.ts";
 import { branchesIgnoring, branchesTesting } from "../language/rules/path-branches.ts";
 import { type Binding, NOTHING, joined } from "../language/rules/rule-filter.ts";
+import type { Defaults } from "../language/schema/defaults.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type Decoding, withMembers } from "../language/stored-members.ts";
 import { type QueryPlan, planOfFilter } from "../plans/query-plan.ts";
@@ -36,6 +37,8 @@ export interface RuledPlace {
   readonly space: number;
   readonly rules: CompiledRules;
   readonly entry: CatalogEntry;
+  /** The defaults that a write may fill in: those of the definition, and of a running migration. */
+  readonly defaults: readonly Defaults[];
 }
 
 /** The rules of one collection, with the claims and lookups of one caller at one moment. */
@@ -44,6 +47,7 @@ export class RuledCollection implements RuledPlace {
   readonly space: number;
   readonly rules: CompiledRules;
   readonly entry: CatalogEntry;
+  readonly defaults: readonly Defaults[];
   readonly bindings: RuleBindings;
   /** Matches the documents that the caller may read. */
   readonly plan: QueryPlan;
@@ -54,7 +58,7 @@ export class RuledCollection implements RuledPlace {
   #hasImpliedStringIds: boolean | undefined;
 
   constructor(
-    { name, space, rules, entry }: RuledPlace,
+    { name, space, rules, entry, defaults }: RuledPlace,
     bindings: RuleBindings,
     means: Decoding,
     { binding, dependencies }: QueryBinding = bindings.forAnyQuery,
@@ -63,6 +67,7 @@ export class RuledCollection implements RuledPlace {
     this.space = space;
     this.rules = rules;
     this.entry = entry;
+    this.defaults = defaults;
     this.bindings = bindings;
     this.plan = planOfFilter(rules.readFilter(binding));
     this.dependencies = dependencies;
@@ -161,12 +166,20 @@ export class RuledCollection implements RuledPlace {
     );
   }
 
-  /** The fixed paths that a document has. `_id` is left out, because another `_id` makes another document. */
+  /**
+   * The fixed paths that a document has. `_id` is left out, because another `_id` makes another
+   * document. So is a path that has its default, because a caller gets that value by omitting it.
+   */
   #fixedPathsIn(members: AnyDocument): string[] {
-    const exists = (path: string): boolean =>
-      compileFilter({ type: "field", path, test: { type: "exists" } })(members);
-    const paths = this.rules.fixed.filter(({ names }) => names[0] !== "_id");
-    return paths.map(({ text }) => text).filter(exists);
+    const exists = ({ text }: DocumentPath): boolean =>
+      compileFilter({ type: "field", path: text, test: { type: "exists" } })(members);
+    const isDefault = (path: DocumentPath): boolean =>
+      this.defaults
+        .flatMap((defaults) => defaults.documentsOmitting(path.names))
+        .some((filled) => compareValues(reached(filled, path), reached(members, path)) === 0);
+    return this.rules.fixed
+      .filter((path) => path.names[0] !== "_id" && exists(path) && !isDefault(path))
+      .map(({ text }) => text);
   }
 
   /** Such an id would break the pages of all readers. Programs do use numbers and `ObjectId`s under the type `string`. */

@@ -70,7 +70,10 @@ export class RuleReader {
     if (catalog?.rules === undefined) throw withoutRules(name);
     const kind = unruledKind(catalog.entry);
     if (kind !== undefined) throw notUnderRules(kind);
-    return { name, space: catalog.space, rules: catalog.rules, entry: catalog.entry };
+    const defaults = [catalog.defaults, catalog.next?.defaults].filter(
+      (each) => each !== undefined,
+    );
+    return { name, space: catalog.space, rules: catalog.rules, entry: catalog.entry, defaults };
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { DocumentRules } from "@kvs/protocol";
+import { type DocumentRules, defineDatabase, migrate } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { newStorage, withDatabase } from "../fixture.ts";
 
@@ -75,6 +75,47 @@ test.each<[object, object, boolean]>([
     const outcome = await outcomeOf(profiles.insert({ owner: "ada", ...set }));
 
     expect(outcome).toMatch(isAllowed ? /^done$/u : /FORBIDDEN.* is fixed.*"\$exists":true/u);
+  }),
+);
+
+const WITH_DEFAULTS = defineDatabase({
+  collections: {
+    profiles: {
+      schema: {
+        type: "object",
+        required: ["plan", "limits"],
+        properties: {
+          plan: { type: "string", default: "free" },
+          limits: {
+            type: "object",
+            default: { seats: 1 },
+            required: ["seats"],
+            properties: { seats: { type: "number", default: 2 } },
+          },
+        },
+      },
+      rules: { read: OWNED, write: OWNED, delete: OWNED, fixed: ["plan", "limits.seats"] },
+    },
+  },
+});
+
+test.each<[object, boolean]>([
+  [{}, true],
+  [{ plan: "free" }, true],
+  [{ limits: { other: 9 } }, true],
+  [{ plan: "paid" }, false],
+  [{ limits: { seats: 9 } }, false],
+])("if fixed fields have defaults, whether Ada may insert and delete %j is %j", (set, isAllowed) =>
+  withDatabase(newStorage(), async (db) => {
+    await migrate(db, WITH_DEFAULTS);
+    await db.collection("profiles").insert({ _id: "stored", owner: "ada", ...set });
+    const profiles = db.as(ADA).collection("profiles");
+
+    const inserted = await outcomeOf(profiles.insert({ owner: "ada", ...set }));
+    const deleted = await outcomeOf(profiles.delete("stored"));
+
+    for (const outcome of [inserted, deleted])
+      expect(outcome).toMatch(isAllowed ? /^done$/u : /FORBIDDEN.* is fixed/u);
   }),
 );
 

@@ -1,4 +1,5 @@
 import {
+  type AnyDocument,
   type DocumentValue,
   MemberNames,
   MemberWalk,
@@ -95,6 +96,16 @@ export class Defaults {
       members.set(name, field.fill(filled, undefined, false));
     }
     return documentOf([...members]);
+  }
+
+  /** For each level of a path, what an otherwise empty document becomes if it omits that level. */
+  documentsOmitting(names: readonly string[]): AnyDocument[] {
+    return names.map((_, level) => {
+      const omitting = names
+        .slice(0, level)
+        .reduceRight<DocumentValue>((inner, name) => documentOf([[name, inner]]), {});
+      return this.fill(omitting, undefined, false) as AnyDocument;
+    });
   }
 
   /** Elements move, so each is paired with a stored element whose fields without defaults are equal. */
