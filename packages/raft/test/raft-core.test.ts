@@ -243,6 +243,19 @@ test("a learner that has caught up becomes a voter when the policy says so", () 
   expect(stage.core(1).configuration).toMatchObject({ incoming: [1, 2, 3, 4], learners: [] });
 });
 
+test("a learner that has every entry but is down is not promoted until it returns", () => {
+  const stage = new Stage("nodes=4 learners=(n4)");
+  stage.elect(1);
+  stage.do("run count=3", "crash n4", "run count=50");
+
+  (stage.core(1).state as { shouldPromote: (id: number) => boolean }).shouldPromote = () => true;
+  stage.do("run count=3");
+
+  expect(stage.core(1).configuration.learners).toEqual([4]);
+  stage.do("restart n4", "run count=20");
+  expect(stage.core(1).configuration).toMatchObject({ incoming: [1, 2, 3, 4], learners: [] });
+});
+
 test("a bad image is not installed, and is sent anew", () => {
   const stage = new Stage("nodes=3 snapshotRetryTicks=5");
   stage.elect(1);
