@@ -394,8 +394,7 @@ describe.for(["kvsdb", "kvsdb-memory-server"])(
       ]);
     });
 
-    const tags = name === "kvsdb" ? [] : ["deep"];
-    test("an application of mongoose passes its tests unchanged", { tags }, async () => {
+    test("an application of mongoose passes its tests unchanged", { tags: "deep" }, async () => {
       // Vitest's own limits of 5 and 10 s are too short for a busy machine.
       const printed = await testExample(own, "--testTimeout=300000", "--hookTimeout=300000");
 

@@ -64,15 +64,19 @@ test("a file that fails without the change notices nothing, and the later files 
   });
 });
 
-test("a test that hangs notices a change, and one that is long without the change does not", async () => {
-  const impatient = new DrawnTrials({ ...USUAL_TIERS, suspectMs: 1500 });
-  const hang = changeIncrement("return new Promise(() => undefined);");
+test(
+  "a test that hangs notices a change, and one that is long without the change does not",
+  { tags: "deep" },
+  async () => {
+    const impatient = new DrawnTrials({ ...USUAL_TIERS, suspectMs: 1500 });
+    const hang = changeIncrement("return new Promise(() => undefined);");
 
-  expect(await impatient.tryAlone(hang, [LONG, STEPS])).toMatchObject({
-    type: "noticed",
-    reason: `${STEPS}: a test does not end`,
-  });
-});
+    expect(await impatient.tryAlone(hang, [LONG, STEPS])).toMatchObject({
+      type: "noticed",
+      reason: `${STEPS}: a test does not end`,
+    });
+  },
+);
 
 test("tryDeepTier tells which of the survivors that run together only the deep tier notices", async () => {
   const lowLimit = { ...HARMLESS, id: "low limit", replace: "5" };

@@ -22,7 +22,7 @@ function summaryOf(output: string): Summary {
 }
 
 test("two processes count what one counts", async () => {
-  const given = ["--scenario", "shortcuts", "--seed", "3", "--seeds", "2", "--json"];
+  const given = ["--scenario", "transactions", "--seed", "3", "--seeds", "2", "--json"];
 
   let output = "";
   const print = (text: string): void => void (output += text);

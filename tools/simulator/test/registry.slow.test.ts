@@ -1,14 +1,12 @@
-/** Replays one seed of each scenario. registry.deep.test.ts replays many, and those of every focus. */
+/** Replays one seed of most scenarios. registry.deep.test.ts replays many seeds of each. */
 import { expect, test } from "vitest";
 import { scenarios } from "../src/registry.ts";
 import { FOCUSES } from "../src/scenarios/model/focuses.ts";
 import { firstRunOf, firstSeedOf, record } from "./seed-runs.ts";
-import { SHORT_STORAGE } from "./storage-runs.ts";
 
-/** The scenario `model` has the features of its other focuses, which model.slow.test.ts runs once. */
-const RUNS = scenarios
-  .filter(({ name }) => name === "model" || !Object.hasOwn(FOCUSES, name))
-  .map((scenario) => (scenario.name === "storage" ? SHORT_STORAGE : scenario));
+/** The tests of these scenarios run their listed seeds once, and only the deep tier replays them. */
+const EXPENSIVE = new Set(["storage", "queues", ...Object.keys(FOCUSES)]);
+const RUNS = scenarios.filter(({ name }) => !EXPENSIVE.has(name));
 
 test.each(RUNS)(
   "the scenario $name finds no violation, and gives the same run twice",

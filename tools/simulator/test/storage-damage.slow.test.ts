@@ -12,7 +12,7 @@ const TIMEOUT_MS = 1_800_000;
 /** The bytes that are not in use are sampled: one in so many, and more in the deep run. */
 const ZEROS_STRIDE = 607;
 /** The slow tier tries one in so many of the flips, and the deep tier all. */
-const FLIPS_STRIDE = fixtureSize(5, 1);
+const FLIPS_STRIDE = fixtureSize(11, 1);
 
 test(
   "a flipped bit, in any byte of a small store, never makes it answer wrongly",

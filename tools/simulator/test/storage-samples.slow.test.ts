@@ -12,7 +12,7 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
   return exploreCrashes(subject, {
     images: function* (storage, random) {
-      if (!random.chance(share * fixtureSize(1 / 3, repeats(1)))) return;
+      if (!random.chance(share * fixtureSize(1 / 5, repeats(1)))) return;
       yield storage.worstCase();
       yield storage.sampleCrashImage(random, "keep-all");
       for (let drawn = 0; drawn < 4; drawn++) yield storage.sampleCrashImage(random);
