@@ -126,3 +126,15 @@ test("a write does not overtake the insert that makes a dropped collection again
     expect(answers).toEqual(["a", true]);
   });
 });
+
+test("a follower that was closed no longer asks the leader how old its data are", async () => {
+  await withNodes({}, async (world) => {
+    const follower = world.node(await followerWithData(world));
+    await follower.close();
+    using readIndex = vi.spyOn(follower.raft, "readIndex");
+
+    await world.sleep(5000);
+
+    expect(readIndex).not.toHaveBeenCalled();
+  });
+});
