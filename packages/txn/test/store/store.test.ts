@@ -125,6 +125,7 @@ test("a closed store refuses everything, and closing twice is one", async () => 
     await expect(store.propose(new Uint8Array(1))).rejects.toThrow(closed);
     await expect(store.get(bytes("key"))).rejects.toThrow(closed);
     await expect(scan.next()).rejects.toThrow(closed);
+    await expect(store.sync()).rejects.toThrow(closed);
     await expect(store.checkpoint()).rejects.toThrow(closed);
     await expect(store.check()).rejects.toThrow(closed);
     expect(() => store.getSync(bytes("key"))).toThrow(closed);
