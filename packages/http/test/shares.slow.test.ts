@@ -53,6 +53,12 @@ test("the answers that an account does not read hold only its share of the memor
   await until(() => memory.usedBytes === 0);
 });
 
+test("a caller without a login has no share, and is served within the limits of its address", async () => {
+  await using world = await startWorld({ addressLimits: { requestsPerSecond: 1000 } });
+
+  expect(outcomeOf(await world.ask(`PUT ${SHOP}/keys/a`, 1))).toBe("200");
+});
+
 test("an evicted account loses its unread answers and its unfinished uploads", async () => {
   const memory = new MemoryBudget(16 << 20);
   const limits = { handshakeTimeoutMs: 600_000 };

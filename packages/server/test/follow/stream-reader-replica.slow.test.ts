@@ -66,9 +66,12 @@ describe("reads on a follower", () => {
 
       await expect((await world.followed("f1")).kv.get("a")).rejects.toMatchObject(NOT_LEADER);
       expect(await ready()).toBe("the node has no data yet\n");
+      // Logins would otherwise take the missing accounts for a cluster that has none.
+      expect(world.follower("f1").accounts.isComplete).toBe(false);
 
       await world.follower("f1").resume();
       await world.until(async () => (await ready()) === "ready\n");
+      expect(world.follower("f1").accounts.isComplete).toBe(true);
     });
   });
 });
