@@ -155,6 +155,8 @@ export interface DatabaseProvider {
   transactionFigures?(): TransactionFigures;
   /** The documents that its search and vector indexes have yet to pack. Only a node that writes counts them. */
   pendingDocuments?(): number;
+  /** How far the newest commit's time is ahead of the system clock; 0 if that is at most a few seconds. */
+  clockLeadMs?(): number;
   /** Statistics of the live queries of all its databases, if available. */
   liveFigures?(): LiveFigures;
   /** The waits for locks in all its databases. Without it, the list of operations shows none. */

@@ -33,6 +33,7 @@ import type { RebuildStatus } from "./background/geo-rebuilder.ts";
 import { CollectionService } from "./catalog/collection-service.ts";
 import { IndexService } from "./catalog/index-service.ts";
 import { BackgroundTask } from "../rows/background-task.ts";
+import { Calendar } from "../rows/calendar.ts";
 import { Expiry } from "../rows/expiry.ts";
 import { LeaseFence } from "./lease-fence.ts";
 import { LiveQueries } from "./live/live-queries.ts";
@@ -134,7 +135,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       log,
       changes,
     };
-    this.#rows = new RowStore({ ...rowParts, trace });
+    const calendar = new Calendar(clock, log, trace);
+    this.#rows = new RowStore({ ...rowParts, trace, calendar });
     this.#spaces = new SpaceList(this.#rows, deps.isReadOnly);
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
@@ -199,6 +201,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     engine = new DatabaseEngine(environment, deps, transactions, { log, changes });
     if (source.isReadOnly !== true) engine.#startNameSweep();
     if (deps.isReadOnly === true) return engine;
+    engine.clockLeadMs(); // it logs a lead
     try {
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
         await part.start();
@@ -253,6 +256,11 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   /** As `DatabaseProvider.pendingDocuments`. */
   pendingDocuments(): number {
     return this.#spaces.catalogs.backlogs.documentCount;
+  }
+
+  /** As `DatabaseProvider.clockLeadMs`. */
+  clockLeadMs(): number {
+    return this.#rows.calendar!.leadMs();
   }
 
   /** Internal to KVS. The outdated geospatial indexes of all databases. Only an engine that writes knows them. */

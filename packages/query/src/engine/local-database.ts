@@ -322,7 +322,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     request: RequestOf<"awaitJobs">,
     context: RequestContext,
   ): Promise<Answers["awaitJobs"]> {
-    return this.#deps.queues.await(this.#name, request, context);
+    return this.#deps.queues.await(this.documents, request, context);
   }
 
   async startChanges(): Promise<undefined> {

@@ -52,7 +52,7 @@ export function sourceOf(
     turns,
     sortSpace: limitedSpace(sortSpace, context),
     expressionScope: () => ({
-      nowMs: (rows.valueSource ?? rows).nowMs(),
+      nowMs: rows.valueSource?.nowMs() ?? rows.calendarMs(),
       random: rows.random,
       timeZones: rows.timeZones,
     }),

@@ -190,7 +190,7 @@ export class ModifyCall {
   updateContext(): UpdateContext {
     const { rows } = this.documents;
     return {
-      nowMs: (this.#nowMs ??= rows.valueSource?.nextMs() ?? Math.floor(rows.nowMs())),
+      nowMs: (this.#nowMs ??= rows.valueSource?.nextMs() ?? Math.floor(rows.calendarMs())),
       turns: rows.budget,
       random: rows.random,
       timeZones: rows.timeZones,

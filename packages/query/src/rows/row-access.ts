@@ -55,8 +55,10 @@ interface CommonAccess {
   readonly mayRecordLengths: boolean;
   /** The newest timestamp that its reads see. */
   readonly publishedTs: Timestamp;
-  /** Milliseconds since 1970, from which times to live are counted. */
+  /** The commit time in milliseconds since 1970, from which lengths of time are counted. See calendar.ts. */
   nowMs(): number;
+  /** The time that is compared with users' dates, or stored as one. It can go back. */
+  calendarMs(): number;
   /** The time of the moment that reads see, in milliseconds since 1970. What had expired by then is absent. */
   readMs(): number;
   /**

@@ -33,6 +33,7 @@ import {
   type VersionedValue,
   type WriteCall,
 } from "@kvs/txn/internal";
+import type { Calendar } from "./calendar.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { ImplicitTransactions } from "./implicit-transactions.ts";
@@ -91,6 +92,8 @@ export interface RowStoreDependencies {
   readonly trace?: Trace;
   readonly log: Pick<CommitLog, "nowMs" | "requireNew" | "admit" | "passOver">;
   readonly changes?: ChangeStage;
+  /** Absent for a moment of the past, whose time stands still. */
+  readonly calendar?: Calendar;
 }
 
 /**
@@ -103,6 +106,7 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly random: Random;
   readonly timeZones: TimeZones | undefined;
   readonly valueSource: ValueSource | undefined;
+  readonly calendar: Calendar | undefined;
   readonly uuids: UuidSource;
   /** What evaluation may take of one turn. */
   readonly budget: EngineTurns;
@@ -128,6 +132,7 @@ export class RowStore extends ManyFields implements StoreAccess {
     this.clock = deps.clock;
     this.random = deps.valueSource?.random ?? deps.random;
     this.valueSource = deps.valueSource;
+    this.calendar = deps.calendar;
     this.timeZones = deps.timeZones;
     this.#sharedBudget = TurnBudget.of(deps.clock);
     this.budget = new EngineTurns(this.#sharedBudget, deps.shortcuts["short-document"]);
@@ -173,6 +178,10 @@ export class RowStore extends ManyFields implements StoreAccess {
 
   nowMs(): number {
     return this.#log.nowMs();
+  }
+
+  calendarMs(): number {
+    return (this.calendar ?? this.#log).nowMs();
   }
 
   readMs(): number {

@@ -88,6 +88,10 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     return this.#rows.nowMs();
   }
 
+  calendarMs(): number {
+    return this.#rows.calendarMs();
+  }
+
   readMs(): number {
     return this.#isOfOneMoment ? (this.#readMs ??= this.#rows.nowMs()) : this.#rows.nowMs();
   }
@@ -288,6 +292,7 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
       transactionId: this.transactionId,
       publishedTs,
       nowMs: () => this.nowMs(),
+      calendarMs: () => this.calendarMs(),
       readMs: () => this.readMs(),
       begin: () => this.begin(),
       end: (call) => this.end(call),

@@ -310,6 +310,11 @@ export const METRICS = {
   ],
   System: [
     {
+      names: ["kvs_clock_lead_seconds"],
+      help: "How far the system clock is behind the newest commit.",
+      manual: "../consistency.md#clocks",
+    },
+    {
       names: [
         "process_cpu_seconds_total",
         "process_cpu_user_seconds_total",

@@ -251,6 +251,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return this.#deps.replica.engine.transactionFigures();
   }
 
+  clockLeadMs(): number {
+    return this.#deps.replica.engine.clockLeadMs();
+  }
+
   pendingDocuments(): number {
     return this.#deps.replica.engine.pendingDocuments();
   }

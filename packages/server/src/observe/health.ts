@@ -3,6 +3,7 @@ import { type CheckStatus } from "../base/check-status.ts";
 import { type ReplicationStatus, type ServiceHealth } from "../base/service.ts";
 import type { BacklogHealth } from "./backlog-health.ts";
 import type { BackupHealth } from "./backup-health.ts";
+import type { ClockHealth } from "./clock-health.ts";
 import type { FollowerHealth } from "./follower-health.ts";
 import type { IndexHealth } from "./index-health.ts";
 import type { StandbyHealth } from "./standby-health.ts";
@@ -58,6 +59,8 @@ export interface HealthReport {
     readonly verify?: CheckStatus;
     /** Only on a leader with outdated geospatial indexes: it warns while the latest rebuild of one has failed. */
     readonly indexes?: CheckStatus;
+    /** Only while the system clock is behind the newest commit: it warns for the first hour. */
+    readonly clock?: CheckStatus;
   };
   /** The effective election timeout, and how long the latest syncs of the log took. */
   readonly timing?: { readonly election_timeout_ms: number; readonly sync_ms: number };
@@ -68,6 +71,7 @@ export interface HealthReport {
   readonly standby?: StandbyHealth;
   readonly verify?: VerifyHealth;
   readonly indexes?: IndexHealth;
+  readonly clock?: ClockHealth;
   /** Only with an audit log: the records that it has lost since the start. */
   readonly audit_lost_records?: number;
   /** What is open to other machines; absent if nothing is. */

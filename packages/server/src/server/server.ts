@@ -199,6 +199,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       clock: environment.clock,
       trace: environment.trace,
       role: this.#role,
+      databases: options.databases,
       accounts,
       tenants: this.#tenants,
       verify: options.verify,

@@ -1,9 +1,11 @@
 import { type Clock, type Trace } from "@kvs/env";
+import { type DatabaseProvider } from "@kvs/protocol";
 import { type Accounts } from "../accounts/account-view.ts";
 import { IDLE_SERVICE, type Service } from "../base/service.ts";
 import { type NodeRole } from "../nodes/node-role.ts";
 import { backlogService } from "../observe/backlog-health.ts";
 import { backupService } from "../observe/backup-health.ts";
+import { clockService } from "../observe/clock-health.ts";
 import { followerService } from "../observe/follower-health.ts";
 import { indexService } from "../observe/index-health.ts";
 import { queueMetricsService } from "../observe/queue-metrics.ts";
@@ -16,6 +18,7 @@ export interface ServiceDependencies {
   readonly clock: Clock;
   readonly trace: Trace;
   readonly role: NodeRole;
+  readonly databases: DatabaseProvider;
   /** Both are absent on a server whose databases are a program's own. */
   readonly accounts: Accounts | undefined;
   readonly tenants: TenantService | undefined;
@@ -27,6 +30,7 @@ export function servicesOf({
   clock,
   trace,
   role,
+  databases,
   accounts,
   tenants,
   verify,
@@ -39,6 +43,7 @@ export function servicesOf({
     standbyService(role),
     verifyService(role, verify),
     indexService(accounts),
+    clockService(clock, databases),
     queueMetricsService(clock, accounts),
   ];
 }

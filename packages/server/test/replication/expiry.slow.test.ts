@@ -1,3 +1,4 @@
+import { decodeUtf8 } from "@kvs/codec/internal";
 import { expect, test } from "vitest";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
@@ -53,5 +54,28 @@ test("a node that starts with a wrong clock shows and hides values as its leader
       await restart(name);
     }
     await expectTimely(world, await leader());
+  });
+});
+
+test("a lead of the commit time is reported by every node", async () => {
+  await withNodes({}, async (world) => {
+    const leader = await world.leader();
+    const get = async (name: string, path: string): Promise<string> =>
+      decodeUtf8((await world.environment.network.request(`http://${name}:5000${path}`)).body!);
+    expect(JSON.parse(await get(leader, "/health")).checks.clock).toBeUndefined();
+
+    world.simulation.host(leader).clock.jump(HOUR_MS);
+    await (await world.app(leader)).kv.put("a", 1);
+    world.simulation.host(leader).clock.jump(-HOUR_MS);
+    await world.sleep(1000);
+
+    for (const name of ["n1", "n2", "n3"]) {
+      expect(JSON.parse(await get(name, "/health"))).toMatchObject({
+        status: "degraded",
+        checks: { clock: "warn" },
+        clock: { lead_seconds: 3600 },
+      });
+      expect(await get(name, "/metrics")).toMatch(/^kvs_clock_lead_seconds 3600$/m);
+    }
   });
 });

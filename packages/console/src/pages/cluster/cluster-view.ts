@@ -54,6 +54,7 @@ const CHECKS: Readonly<Record<string, string>> = {
   audit: "cannot write its audit log, or has lost records",
   backup: "has a backup that is failing, is lagging or has a gap; see the Backups page",
   follower: "is lagging or is not receiving commits",
+  clock: "has a clock that is behind the newest commit; check the clocks of all nodes",
 };
 
 /** `undefined` until the serving node has answered once. */

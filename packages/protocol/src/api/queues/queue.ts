@@ -239,7 +239,7 @@ const ANY_DATE = { $type: "date" };
 const CLAIMS = [{ $match: WORKERS.filter }, { $unwind: "$claims" }];
 /** The `_id` of a schedule is `{ schedule: name }`. Only objects compare with an object. */
 const SCHEDULES = { _id: { $gte: {} }, _kvs: "schedule" };
-const JOB_PROJECTION = { _kvs: 0, claim: 0, dueAt: 0 } as const;
+const JOB_PROJECTION = { _kvs: 0, claim: 0, dueAt: 0, delayMs: 0 } as const;
 const IN_PARTS = { atomic: false };
 
 type Jobs = Collection<object, DocumentValue>;
@@ -328,7 +328,7 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
   }
 
   async schedules(): Promise<ScheduleDescription<Data>[]> {
-    const projection = { _kvs: 0, lastKey: 0 } as const;
+    const projection = { _kvs: 0, lastKey: 0, fired: 0 } as const;
     const query = { filter: SCHEDULES, sort: { _id: 1 }, projection } as const;
     const found = await this.#jobs.find(query).toArray();
     return found.map(({ _id, ...rest }) => {

@@ -39,7 +39,7 @@ export class ExpirySchedule {
 
   /** The time by which documents expire. */
   nowMs(): number {
-    return (this.#rows.valueSource ?? this.#rows).nowMs();
+    return this.#rows.valueSource?.nowMs() ?? this.#rows.calendarMs();
   }
 
   /**

@@ -244,14 +244,15 @@ export class SeriesPacker {
   async #sweep(view: RowView, series: Series): Promise<number> {
     const { quietMs } = this.#limits;
     const nowMs = this.#deps.rows.nowMs();
-    const current = windowOf(series, nowMs);
+    const calendarMs = this.#deps.rows.calendarMs();
+    const current = windowOf(series, calendarMs);
     this.#recentlyPacked(); // frees them once the writes have ended
     const writer = this.#writer(view, series);
     let [count, delayMs] = [0, Infinity];
     for await (const { key, version } of this.#scan(view, looseRange(series))) {
       const group = groupOfKey(key);
       if (group.window >= current) {
-        delayMs = Math.min(delayMs, (current + 1) * series.windowMs - nowMs, SWEEP_MS_MAX);
+        delayMs = Math.min(delayMs, (current + 1) * series.windowMs - calendarMs, SWEEP_MS_MAX);
         break;
       }
       delayMs = quietMs;

@@ -126,11 +126,14 @@ export class ClaimRound {
     const { delayMs, error = job.members.error } = result;
     const outcome = outcomeOf(result, attempt, job.members);
     const [{ key, before }, { dueAt }] = [job, job.members];
-    const later = toDate(Math.floor(this.#parts.rows.nowMs()) + (delayMs ?? 0));
+    const later = toDate(this.#now().getTime() + (delayMs ?? 0));
     const runAt = delayMs === undefined && isDate(dueAt) ? dueAt : later;
     if (outcome === "done") this.#draft.changes.push({ type: "delete", key, before });
     else if (outcome === "exhausted") this.#put(job, { attempt, failedAt: this.#now(), error });
-    else this.#put(job, { attempt: outcome === "retry" ? attempt : attempt - 1, runAt, error });
+    else {
+      const counted = outcome === "retry" ? attempt : attempt - 1;
+      this.#put(job, { attempt: counted, runAt, delayMs: delayMs ?? 0, error });
+    }
   }
 
   #claim(job: StoredJob | undefined): void {
@@ -155,7 +158,7 @@ export class ClaimRound {
   }
 
   #now(): Date {
-    return toDate(Math.floor(this.#parts.rows.nowMs()));
+    return toDate(Math.floor(this.#parts.rows.calendarMs()));
   }
 }
 

@@ -42,6 +42,8 @@ export class DueJobs {
   /** The requests of workers that are under way, and when the last one ended. */
   requestCount = 0;
   usedMs = 0;
+  /** `Calendar.stepsBack` when the latest correction of the dates began, unless that has failed. */
+  redatedStep: number | undefined;
   readonly #rows: RowStore;
   #index: (QueueSpaces & { readonly head: Bound; readonly bounds: Set<Bound> }) | undefined;
   readonly #picked = new Set<string>();
@@ -66,6 +68,7 @@ export class DueJobs {
   /** Follows another index, because the queue was created or dropped. */
   bind(spaces: QueueSpaces | undefined): void {
     const head = { key: keyAt(spaces?.indexSpace ?? 0, 0) };
+    this.redatedStep = undefined;
     this.#index = spaces && { ...spaces, head, bounds: new Set([head]) };
     this.#lookSoon();
   }
@@ -173,7 +176,7 @@ export class DueJobs {
     bounds.add(found);
     try {
       scan: for await (const batch of rows.scan(range)) {
-        const nowMs = rows.nowMs();
+        const nowMs = rows.calendarMs();
         for (let at = 0; at < batch.count; at++) {
           const entry = { key: batch.key(at), value: batch.value(at) };
           if (compareBytes(entry.key, found.key) < 0) found.key = new Uint8Array(entry.key);
@@ -194,6 +197,11 @@ export class DueJobs {
       bounds.delete(found);
     }
   }
+}
+
+/** The entries of the jobs and schedules that are due after this time. */
+export function waitingAfter(indexSpace: number, ms: number): { gte: Uint8Array; lt: Uint8Array } {
+  return { gte: keyAt(indexSpace, Math.floor(ms)), lt: keyAt(indexSpace, DATE_MAX_MS) };
 }
 
 /** The key before all entries of this time. */

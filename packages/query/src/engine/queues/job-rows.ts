@@ -21,6 +21,7 @@ const NAMES = [
   "addedAt",
   "attempt",
   "runAt",
+  "delayMs",
   "claim",
   "dueAt",
   "startedAt",
@@ -31,6 +32,7 @@ const NAMES = [
   "cron",
   "timeZone",
   "lastKey",
+  "fired",
 ] as const;
 const MEMBERS = new MemberNames(new Set(NAMES));
 const DATA = new MemberNames(new Set(["data"]));

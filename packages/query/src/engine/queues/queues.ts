@@ -4,6 +4,7 @@ import {
   type Random,
   type TimeZones,
   type Timer,
+  ignoreFailure,
   randomId,
   scheduleUpkeep,
   throwIfCanceled,
@@ -35,6 +36,7 @@ import {
   type QueueDependencies,
   queueCollection,
 } from "./queue-collection.ts";
+import { type RedatedQueue, redateSchedules, redateWaiting } from "./redate-jobs.ts";
 import { fireSchedule, isScheduleKey, scheduleEncoder } from "./schedules.ts";
 
 /** A queue's head is forgotten when no worker has asked for one to two times this long. */
@@ -76,7 +78,7 @@ export class Queues {
   ): Promise<boolean> {
     const { rows, database, resolver } = documents;
     // Time and ids are taken before the first wait, so that jobs run in the order of their calls.
-    const nowMs = Math.floor(rows.nowMs());
+    const nowMs = Math.floor(rows.calendarMs());
     const byId = new Map<string, Addition>();
     const named = jobs.map((job) => [job.key ?? rows.uuids.next(), job] as const);
     for (const [key, job] of named) {
@@ -116,6 +118,7 @@ export class Queues {
       this.#using(documents.database, request.collection, async (due, collection) => {
         let answer: ClaimAnswer = { hasWritten: false, held: [], jobs: [] };
         if (collection !== undefined) {
+          this.#redate(due, { rows, documents, collection });
           const parts = { rows, documents, collection, beat: randomId(random) };
           const round = new ClaimRound(parts, request);
           answer = await due.pick(collection.space, count, async (keys) =>
@@ -130,14 +133,16 @@ export class Queues {
   }
 
   await(
-    database: string,
+    documents: DocumentRows,
     { collection, worker, waitMs }: RequestOf<"awaitJobs">,
     context: RequestContext,
   ): Promise<Answers["awaitJobs"]> {
     const [{ rows }, { signal }] = [this.#deps, context];
     const endMs = pollEndMs(rows.clock.monotonicMs(), Math.min(waitMs, LIVE_WAIT_MS), context);
-    return this.#using(database, collection, async (due) => {
+    const { database } = documents;
+    return this.#using(database, collection, async (due, found) => {
       throwIfCanceled(signal);
+      if (found !== undefined) this.#redate(due, { rows, documents, collection: found });
       if (await due.wait(worker, endMs - rows.clock.monotonicMs(), signal)) return "due";
       throwIfCanceled(signal);
       const queue = await this.#find(database, collection, false);
@@ -157,6 +162,23 @@ export class Queues {
       reason ?? new KvsError("TXN_CLOSED", "the store is closed", { outcome: "none" });
     for (const name of this.#byName.keys()) this.#forget(name);
     this.#sweep?.cancel();
+  }
+
+  /**
+   * Corrects a queue's dates in the background, once after each step back of the calendar. Without
+   * a step or a lead, only a schedule can have a wrong date from before this engine's time.
+   */
+  #redate(due: DueJobs, queue: RedatedQueue): void {
+    const calendar = queue.rows.calendar!;
+    calendar.nowMs(); // it notices a step
+    const { stepsBack } = calendar;
+    if (due.redatedStep === stepsBack) return;
+    due.redatedStep = stepsBack;
+    const redate = stepsBack > 0 || calendar.leadMs() > 0 ? redateWaiting : redateSchedules;
+    redate(queue).catch((error: unknown) => {
+      ignoreFailure(error);
+      due.redatedStep = undefined;
+    });
   }
 
   /** Finds the collection of a queue, and has its waiting workers follow it. */
@@ -258,7 +280,14 @@ function additionOf(key: string, job: AddedJob, nowMs: number, zones?: TimeZones
   const { delayMs, runAtMs = 0, attempts, timeoutMs, data } = job;
   // A time in the past does not move a job ahead of those that are ready.
   const runAt = toDate(Math.max(nowMs + delayMs, runAtMs));
-  const members = { addedAt: toDate(nowMs), attempt: 0, runAt, attempts, timeoutMs };
+  const members = {
+    addedAt: toDate(nowMs),
+    attempt: 0,
+    runAt,
+    delayMs: delayMs > 0 ? delayMs : undefined,
+    attempts,
+    timeoutMs,
+  };
   const document = encodeJob(members, data.bytes);
   return { id: key, encode: (stored) => (stored === undefined ? document : undefined) };
 }

@@ -6,6 +6,7 @@
  * 2. `runAt` advances past the present, so all missed times together fire once.
  * 3. A time is skipped while the schedule's last job is waiting or running.
  * 4. Nothing that happens to a job changes its schedule.
+ * 5. If the calendar goes back, `runAt` goes back to the next time that has not fired.
  *
  * Format: docs/formats/queues.md.
  */
@@ -24,10 +25,19 @@ import { mutationsFor } from "../../execution/mutations-for.ts";
 import { checkedIdKey } from "../../rows/document-id.ts";
 import { SPACE_BYTES, rowKey } from "../../rows/rows.ts";
 import type { RoundParts } from "./claim-round.ts";
+import { firedSpansOf, nextUnfiredMs, withFired } from "./fired-times.ts";
 import { type JobMembers, type StoredJob, encodeJob, putAt, readJob } from "./job-rows.ts";
 
 /** The `_id` of a schedule is an object, so the first byte of its key tells it from a job. */
 const OBJECT_TAG: number = encodeValueKey({})[0]!;
+
+const NEVER: NextTime = () => Infinity;
+
+/** The rows of all schedules in the collection of a queue. */
+export function scheduleRange(space: number): { gte: Uint8Array; lt: Uint8Array } {
+  const keyOf = (tag: number): Uint8Array => rowKey(space, Uint8Array.of(tag));
+  return { gte: keyOf(OBJECT_TAG), lt: keyOf(OBJECT_TAG + 1) };
+}
 
 /** @param key A row key in the collection of a queue. */
 export function isScheduleKey(key: Uint8Array): boolean {
@@ -44,14 +54,16 @@ export async function fireSchedule(
   if (row === undefined) return undefined;
   const schedule = readJob(key, row);
   const { runAt, attempts, timeoutMs, lastKey } = schedule.members;
-  const nowMs = Math.floor(rows.nowMs());
+  const nowMs = Math.floor(rows.calendarMs());
   const dueAt = isDate(runAt) ? runAt : toDate(nowMs);
   if (runAt === undefined || dueAt.getTime() > nowMs) return undefined;
   const keyOf = (id: string): Uint8Array => rowKey(collection.space, checkedIdKey(id));
   const id = `${nameOf(schedule)}@${dueAt.toISOString()}`;
   const jobKey = keyOf(id);
   if (rows.transactions.isLocked(key) || rows.transactions.isLocked(jobKey)) return undefined;
-  const nextMs = timesOf(schedule.members, rows.timeZones)?.(nowMs) ?? Infinity;
+  const next = timesOf(schedule.members, rows.timeZones) ?? NEVER;
+  const fired = withFired(firedSpansOf(schedule.members), dueAt, next);
+  const nextMs = nextUnfiredMs(fired, nowMs, next);
   let isAdded = false;
   const isUnfinished = async (jobId: unknown): Promise<boolean> => {
     if (!isJobKey(jobId)) return false;
@@ -68,6 +80,7 @@ export async function fireSchedule(
       ...schedule.members,
       runAt: nextMs === Infinity ? undefined : toDate(nextMs),
       lastKey: isAdded ? id : lastKey,
+      fired,
     };
     const changes = [putAt(schedule, encodeJob(advanced, schedule.data, "schedule"), documents)];
     if (isAdded) {
@@ -79,6 +92,17 @@ export async function fireSchedule(
   };
   await rows.write([key, jobKey], evaluate, undefined, UNORDERED, context);
   return isAdded ? jobKey : undefined;
+}
+
+/** Rule 5. Returns `runAt` itself unless it lies beyond the schedule's next time. */
+export function correctedRunAt(
+  members: JobMembers,
+  runAt: Date,
+  time: { calendarMs(): number; readonly timeZones: TimeZones | undefined },
+): Date {
+  const next = timesOf(members, time.timeZones) ?? NEVER;
+  const nextMs = nextUnfiredMs(firedSpansOf(members), Math.floor(time.calendarMs()), next);
+  return nextMs < runAt.getTime() ? toDate(nextMs) : runAt;
 }
 
 /**
@@ -106,12 +130,17 @@ export function scheduleEncoder(
   }
   return (stored) => {
     const old = stored?.members ?? {};
-    const hasSameTimes = old.cron === cron && old.timeZone === timeZone && isDate(old.runAt);
+    const hasSameTimes = old.cron === cron && old.timeZone === timeZone;
+    const runAt =
+      hasSameTimes && isDate(old.runAt)
+        ? correctedRunAt(old, old.runAt, { calendarMs: () => nowMs, timeZones: zones })
+        : toDate(nextMs);
     const hasSameLimits = old.attempts === attempts && old.timeoutMs === timeoutMs;
-    if (hasSameTimes && hasSameLimits && compareBytes(stored!.data, data.bytes) === 0)
+    if (runAt === old.runAt && hasSameLimits && compareBytes(stored!.data, data.bytes) === 0)
       return undefined;
-    const runAt = hasSameTimes ? old.runAt : toDate(nextMs);
-    const members = { cron, timeZone, runAt, attempts, timeoutMs, lastKey: old.lastKey };
+    // The spans of another expression say nothing about the times of this one.
+    const fired = hasSameTimes ? old.fired : stored && [];
+    const members = { cron, timeZone, runAt, attempts, timeoutMs, lastKey: old.lastKey, fired };
     return encodeJob(members, data.bytes, "schedule");
   };
 }

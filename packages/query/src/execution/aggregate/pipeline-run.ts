@@ -95,7 +95,7 @@ export class PipelineRun extends ManyFields implements Turns {
     this.shortDocument = rows.budget.shortDocument;
     this.memory = new PipelineMemory(this.#space);
     this.meter = new QueryMeter(rows.clock);
-    const nowMs = Math.floor((rows.valueSource ?? rows).nowMs());
+    const nowMs = Math.floor(rows.valueSource?.nowMs() ?? rows.calendarMs());
     this.scope = { nowMs, random, timeZones, turns: this };
   }
 

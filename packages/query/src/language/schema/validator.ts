@@ -13,7 +13,7 @@ export interface ValidatorDependencies {
   readonly random?: Random;
   readonly timeZones?: TimeZones | undefined;
   readonly valueSource?: ValueSource | undefined;
-  nowMs?(): number;
+  calendarMs?(): number;
 }
 
 /** A filter that the documents of a collection must match. Its conditions are tried one by one, to name the one that fails. */
@@ -76,7 +76,7 @@ export class Validator {
 
   #filterFor(deps: ValidatorDependencies): SlicedFilter {
     const { budget, random, timeZones } = deps;
-    const nowMs = Math.floor((deps.valueSource ?? deps).nowMs?.() ?? 0);
+    const nowMs = Math.floor(deps.valueSource?.nowMs() ?? deps.calendarMs?.() ?? 0);
     Object.assign(this.#scope, { nowMs, random, timeZones });
     return (this.#filter ??= new SlicedFilter(budget, this.#collation, this.#scope));
   }
