@@ -343,3 +343,20 @@ function idsOf(frame: Uint8Array): number[] {
   while (reader.next()) ids.push(reader.id);
   return ids;
 }
+
+test("the error of a transaction's function is the cause if the client closes before the rollback", async () => {
+  await withServer({}, async ({ connect }) => {
+    const db = await connect();
+    const own = new Error("out of stock");
+
+    const failure = await db
+      .transaction(async (tx) => {
+        await tx.get("stock");
+        await db.close();
+        throw own;
+      })
+      .catch((error: unknown) => error);
+
+    expect(failure).toMatchObject({ code: "CLIENT_CLOSED", cause: own });
+  });
+});

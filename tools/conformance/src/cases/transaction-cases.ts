@@ -33,6 +33,53 @@ export const TRANSACTION_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a call that fails after the function has returned rolls the transaction back",
+    async run(database) {
+      await database.collection("lines").insert({ _id: "b" });
+      await database.kv.put("b", 1);
+      const writes: ((tx: Transaction, id: string) => Promise<unknown>)[] = [
+        (tx, _id) => tx.collection("lines").insert({ _id }),
+        (tx, key) => tx.put(key, 2, { ifVersion: 0 }),
+        async (tx, key) => tx.put(key, (await tx.get("other")) ?? 2, { ifVersion: 0 }),
+      ];
+
+      for (const write of writes) {
+        const body = async (tx: Transaction): Promise<void> => {
+          await tx.put("order", 1);
+          for (const id of ["a", "b", "c"]) write(tx, id).catch(() => undefined);
+        };
+        await expectError(["DUPLICATE_ID", "VERSION_MISMATCH"], () => database.transaction(body));
+      }
+
+      assert.deepEqual(await keysOf(database.kv.scan()), ["b"]);
+      assert.equal(await database.collection("lines").count(), 1);
+    },
+  },
+  {
+    name: "a transaction commits the calls that it has not awaited, and goes on after an error that it has caught",
+    async run(database) {
+      await database.kv.put("b", 1);
+
+      await database.transaction(async (tx) => {
+        void tx.get("b").then((value) => tx.put("copy", value));
+        await tx.put("b", 2, { ifVersion: 0 }).catch(() => undefined);
+      });
+      await database.transaction(async (tx) => {
+        await tx.put("a", 1);
+        try {
+          await tx.put("b", 2, { ifVersion: 0 });
+        } catch {
+          // The function returns as soon as it can.
+        }
+      });
+      await database.transaction(async (tx) => {
+        void tx.get("b").then((value) => tx.put("late", value));
+      });
+
+      assert.deepEqual(await database.kv.getMany(["a", "b", "copy", "late"]), [1, 1, 1, 1]);
+    },
+  },
+  {
     name: "a transaction's keys and documents take effect together, or not at all",
     async run(database) {
       const accounts = database.collection<Account>("accounts");

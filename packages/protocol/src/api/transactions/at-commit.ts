@@ -186,14 +186,15 @@ export class NotedWrites implements Executor {
     if (type === "commit" || type === "prepare" || type === "rollback") {
       this.#isClosed = true;
       if (type === "rollback") this.#writes = [];
-      else if (this.#writes.length > 0) return this.#delayClose(this.finish(request, context));
+      else if (this.#writes.length > 0) return this.delayClose(this.finish(request, context));
       else if (this.#inner.isBeginning === true)
-        return this.#delayClose(attempt(this.#inner, request, context));
+        return this.delayClose(attempt(this.#inner, request, context));
     }
     return this.#inner.execute(request, context);
   }
 
-  async #delayClose<T>(commit: Promise<unknown>): Promise<T> {
+  /** Makes the database's `close` wait until this commit has settled. */
+  async delayClose<T>(commit: Promise<unknown>): Promise<T> {
     this.#commits.add(commit);
     try {
       return (await commit) as T;

@@ -1,5 +1,5 @@
 import { type Clock, KvsError, type Random, isKvsError, sleep } from "@kvs/env";
-import { backoffDelayMs } from "@kvs/env/internal";
+import { backoffDelayMs, withoutCode } from "@kvs/env/internal";
 import type { SlotWaiters } from "./slot-waiters.ts";
 import type { Transaction } from "./transaction.ts";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
@@ -19,6 +19,10 @@ interface Attempt extends Pick<Transaction, "id" | "rollback"> {
   commit(): Promise<unknown>;
   /** As that of `ExecutorTransaction`. */
   sendSingly?(): void;
+  /** As those of `ExecutorTransaction`. */
+  trackCalls?(): void;
+  finishCalls?(): Promise<void> | undefined;
+  delayClose?(commit: Promise<unknown>): Promise<unknown>;
   /** As that of `ExecutorTransaction`. */
   rollBackAndConfirm?(): Promise<void>;
 }
@@ -100,21 +104,48 @@ async function runOnce<R, T extends Attempt>(
   sendsSingly: boolean,
 ): Promise<R> {
   if (sendsSingly) tx.sendSingly?.();
+  tx.trackCalls?.();
   let result: R;
   try {
     result = await body(tx);
   } catch (error) {
-    // The body may have read a commit that is not durable yet. If that is lost, it must run again.
-    if (tx.rollBackAndConfirm !== undefined && mayRevealData(error)) await tx.rollBackAndConfirm();
-    else await tx.rollback().catch(() => undefined); // the body's error is more useful
-    throw waitedForItself(error, tx) ?? error;
+    return await rollBackAfter(tx, error);
   }
+  const pending = tx.finishCalls?.();
   try {
-    await tx.commit();
+    await (pending === undefined ? tx.commit() : commitAfter(tx, pending));
   } catch (error) {
     if (!isPrepared(error)) throw error;
   }
   return result;
+}
+
+/** The body has returned, so a `close` of the database waits for its pending calls and the commit. */
+function commitAfter(tx: Attempt, pending: Promise<void>): Promise<unknown> {
+  const commit = pending.then(
+    () => tx.commit(),
+    (error: unknown) => rollBackAfter(tx, error),
+  );
+  return tx.delayClose?.(commit) ?? commit;
+}
+
+/** Rolls back, and throws the error of the body or of one of its calls. */
+async function rollBackAfter(tx: Attempt, error: unknown): Promise<never> {
+  // The body may have read a commit that is not durable yet. If that is lost, it must run again.
+  if (tx.rollBackAndConfirm !== undefined && mayRevealData(error))
+    await tx.rollBackAndConfirm().catch((doubt: unknown) => throwWithCause(doubt, error));
+  else await tx.rollback().catch(() => undefined); // the body's error is more useful
+  throw waitedForItself(error, tx) ?? error;
+}
+
+/**
+ * Throws why a rollback has failed, with the body's error as its cause. After a conflict, that error
+ * came from rows that were lost, and must not leave the call.
+ */
+function throwWithCause(error: unknown, cause: unknown): never {
+  if (!isKvsError(error) || error.code === "TXN_CONFLICT" || error === cause) throw error;
+  const { code, outcome, retryable, details } = error;
+  throw new KvsError(code, withoutCode(error), { outcome, retryable, details, cause });
 }
 
 /** Whether an error of a body may depend on what the body has read. */

@@ -220,7 +220,9 @@ class Attempt {
   async run<R>(body: (transactions: Transaction[]) => Promise<R>): Promise<R> {
     try {
       const views = [...new Set(this.#transactions)];
+      for (const view of views) view.trackCalls();
       const result = await body(this.#transactions);
+      await Promise.all(views.map(async (view) => view.finishCalls()));
       // One after the other, since no database sees a deadlock across several.
       for (const view of views) await view.finishWrites();
       return result;

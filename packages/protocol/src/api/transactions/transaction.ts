@@ -8,6 +8,7 @@ import {
   NotingWrites,
   type RunningCommits,
 } from "./at-commit.ts";
+import { PendingCalls } from "./pending-calls.ts";
 import { CallerStackExecutor } from "../caller-stack.ts";
 import type { Declarations } from "../collections/declarations.ts";
 import { type Collection, ExecutorCollection } from "../collections/collection.ts";
@@ -154,6 +155,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   readonly #kv: ExecutorKeyValue;
   /** Those of the database handle. Absent in a migration. */
   readonly declarations: Declarations | undefined;
+  readonly #pending: PendingCalls;
   readonly #calls: Executor;
   /** The result of the first commit or prepare. */
   #ending: number | Promise<unknown> | undefined = undefined;
@@ -166,8 +168,9 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     super(executor);
     this.declarations = declarations;
     this.notedWrites = new NotedWrites(executor, commits);
-    this.#kv = new ExecutorKeyValue(this.notedWrites);
-    this.#calls = new CallerStackExecutor(this.notedWrites);
+    this.#pending = new PendingCalls(this.notedWrites);
+    this.#kv = new ExecutorKeyValue(this.#pending);
+    this.#calls = new CallerStackExecutor(this.#pending);
   }
 
   get atCommit(): AtCommit {
@@ -177,6 +180,21 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   /** Runs the writes of `atCommit` now, for a handle whose transaction is committed through another. */
   async finishWrites(): Promise<void> {
     await this.notedWrites.finish();
+  }
+
+  /** Begins to note which calls are pending, for `finishCalls`. */
+  trackCalls(): void {
+    this.#pending.isTracking = true;
+  }
+
+  /** As `PendingCalls.finish`. */
+  finishCalls(): Promise<void> | undefined {
+    return this.#pending.finish();
+  }
+
+  /** As `NotedWrites.delayClose`. */
+  delayClose(commit: Promise<unknown>): Promise<unknown> {
+    return this.notedWrites.delayClose(commit);
   }
 
   /** Makes each write of `atCommit` await the one before it. */
@@ -258,7 +276,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
     checkCollectionName(name);
     if (options !== undefined) this.declarations?.declareInTransaction(name, options);
-    return new ExecutorCollection<T, Id>(this.notedWrites, name, true);
+    return new ExecutorCollection<T, Id>(this.#pending, name, true);
   }
 
   queue<Data>(name: string): QueueWriter<Data> {
