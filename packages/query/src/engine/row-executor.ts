@@ -5,6 +5,7 @@ import {
   decodeKey,
   encodeDocument,
 } from "@kvs/codec/internal";
+import { KvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type Answers,
@@ -26,7 +27,7 @@ import {
   liveInTransaction,
   protocolError,
 } from "@kvs/protocol/internal";
-import { type Snapshot } from "@kvs/txn";
+import { BATCH_BYTES_MAX, type Snapshot } from "@kvs/txn/internal";
 import { PipelineResults, aggregateResults } from "../execution/aggregate/aggregate.ts";
 import { searchResults } from "../execution/search/search.ts";
 import { checkSchema, readSchema } from "./catalog/schema-requests.ts";
@@ -189,12 +190,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   batch({ operations }: RequestOf<"batch" | "batchIf">, context: RequestContext): Promise<number> {
     if (operations.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(operations.length);
-    if (!isLongBatch(operations) || context.hold === undefined) {
-      return this.keys.batch(
-        operations.map((each) => encodeOperation(each)),
-        context,
-      );
-    }
+    if (!isLongBatch(operations) || context.hold === undefined)
+      return this.keys.batch(this.#encodeAll(operations), context);
     const release = context.hold();
     return this.#encodeInTurns(operations)
       .then((encoded) => this.keys.batch(encoded, context, release))
@@ -334,6 +331,19 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     context: RequestContext,
   ): Promise<Answers["explainRules"]> {
     return explainRules(this.documents.resolver, request, context);
+  }
+
+  /** Stops at the limit of a commit, so that a batch far beyond it takes no more memory. */
+  #encodeAll(operations: readonly ConditionalOperation[]): EncodedOperation[] {
+    let bytes = 0;
+    return operations.map((operation) => {
+      const encoded = encodeOperation(operation);
+      if (encoded.type === "put") bytes += encoded.value.length;
+      if (bytes <= BATCH_BYTES_MAX) return encoded;
+      const code = this.#deps.rows.type === "store" ? "TXN_BATCH_TOO_LARGE" : "TXN_TOO_LARGE";
+      const message = `the batch exceeds the limit of ${BATCH_BYTES_MAX} bytes; split it`;
+      throw new KvsError(code, message, { outcome: "none" });
+    });
   }
 
   async #encodeInTurns(operations: readonly ConditionalOperation[]): Promise<EncodedOperation[]> {

@@ -3,7 +3,9 @@ import { type DocumentValue, encodeDocument, isDate, utf8Length } from "@kvs/cod
 import { isKvsError } from "@kvs/env";
 import { badArgument, checkInteger, describeGiven } from "../../base/arguments.ts";
 import { KnownOptions } from "../../base/known-options.ts";
+import { FRAME_BYTES_MAX } from "../../base/limits.ts";
 import { checkCollectionName } from "../../base/names.ts";
+import { protocolError } from "../../base/protocol-error.ts";
 import { Encoded } from "../../data/encoded.ts";
 import { type Executor, PLAIN } from "../../executors/executor.ts";
 import { RETRY_UPDATE } from "../../requests/job-changes.ts";
@@ -274,7 +276,7 @@ export class ExecutorQueueWriter<Data> implements QueueWriter<Data> {
         "the argument of addMany must be an array such as [{ data, key, delayMs }]",
       );
     checkJobCount(jobs.length);
-    if (jobs.length > 0) await this.send(jobs.map(({ data, ...rest }) => encodedJob(data, rest)));
+    if (jobs.length > 0) await this.send(encodedJobs(jobs));
   }
 
   async cancel(key: string): Promise<boolean> {
@@ -494,6 +496,18 @@ async function firstWaiting(jobs: Jobs): Promise<{ readonly runAt: Date; readonl
     .toArray();
   const { runAt, now } = first!;
   return { runAt: isDate(runAt) ? runAt : now, now }; // a job that was edited by hand may have a list of dates
+}
+
+/** Stops at the limit of a request, so that jobs far beyond it take no more memory. */
+function encodedJobs(jobs: readonly (JobOptions & { readonly data: unknown })[]): AddedJob[] {
+  let bytes = 0;
+  return jobs.map(({ data, ...options }) => {
+    const job = encodedJob(data, options);
+    bytes += job.data.bytes.length;
+    if (bytes <= FRAME_BYTES_MAX) return job;
+    const message = `the data of a batch of jobs must not exceed ${FRAME_BYTES_MAX >> 20} MiB; split it into smaller batches`;
+    throw protocolError("BATCH_TOO_LARGE", message);
+  });
 }
 
 function encodedJob(data: unknown, options: JobOptions | undefined): AddedJob {
