@@ -9,7 +9,7 @@ import {
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../tools/toolchain/seeds.ts";
-import { connectWith } from "../../src/connect-with.ts";
+import { type ConnectedDatabase, connectWith } from "../../src/connect-with.ts";
 import { ROOT, THREE, codeOf, withAccess } from "./access-world.ts";
 
 const DOCUMENTS = 30;
@@ -138,4 +138,21 @@ test("declaring rules takes the right to set them", () =>
     await migrate(await world.user("owner", "admin@app"), app);
 
     expect(await deployer.collection("things").rules()).toEqual({ read: {} });
+  }));
+
+test("step.alter has the server's users, and a handle of db.as does not", () =>
+  withAccess({}, async ({ root }) => {
+    const alter = async (db: Database): Promise<void> => {
+      await (db as ConnectedDatabase)
+        .users()
+        .create("ada", { password: "a long password", roles: ["read"] });
+      expect(() => (db.as({ sub: "ada" }) as unknown as ConnectedDatabase).users()).toThrow();
+    };
+
+    await migrate(root, {
+      collections: {},
+      migrations: [{ name: "add Ada", run: (step) => step.alter(alter) }],
+    });
+
+    expect((await root.users().list()).map(({ name }) => name)).toContain("ada");
   }));

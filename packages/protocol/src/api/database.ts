@@ -394,6 +394,8 @@ export interface ExecutorDatabaseDependencies {
    * requests must end or start again then, because the executor goes on as another user.
    */
   readonly loginEnd?: (() => CancelSignal) | undefined;
+  /** The handle whose `users` this one offers. */
+  readonly usersOf?: Pick<ExecutorDatabase, "users"> | undefined;
   close(): Promise<void>;
 }
 
@@ -676,6 +678,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   /** @throws {KvsError} `BAD_OPTION`: only a database that was connected to has users. */
   users(): Users {
+    if (this.#deps.usersOf !== undefined) return this.#deps.usersOf.users();
     const message =
       "an embedded database has no users: anyone who can open its files has full access. " +
       "To manage users, start a server on these files, and use connect instead of open";
@@ -697,10 +700,15 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 }
 
-/** A further handle on a database, whose requests go to this executor, and whose `close` leaves the database open. */
+/**
+ * A further handle on a database, whose requests go to this executor, and whose `close` leaves the database open.
+ *
+ * @param usersOf Its `users` bypass the executor, so omit it if the executor restricts the caller's rights.
+ */
 export function handleOver(
   { name, runningCommits: commits, environment: { clock, random, loginEnd } }: ExecutorDatabase,
   executor: DatabaseExecutor,
+  usersOf?: Pick<ExecutorDatabase, "users">,
 ): ExecutorDatabase {
   return new ExecutorDatabase(name, {
     clock,
@@ -708,6 +716,7 @@ export function handleOver(
     loginEnd,
     executor,
     commits,
+    usersOf,
     close: async () => {},
   });
 }

@@ -22,7 +22,8 @@ export function fencedHandle(
   lease: Lease,
   signal?: CancelSignal,
 ): ExecutorDatabase {
-  return handleOver(database, new FencedExecutor(database.executor, lease as HeldLease, signal));
+  const executor = new FencedExecutor(database.executor, lease as HeldLease, signal);
+  return handleOver(database, executor, database);
 }
 
 class FencedExecutor implements DatabaseExecutor {

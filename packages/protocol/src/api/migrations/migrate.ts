@@ -471,5 +471,5 @@ function untyped(call: string, database: AnyDatabase): ExecutorDatabase {
       `open(…) or await connect(…), but got ${describeGiven(database)}`;
     throw badArgument("database", message);
   }
-  return handleOver(database as ExecutorDatabase, executor);
+  return handleOver(database as ExecutorDatabase, executor, database as ExecutorDatabase);
 }

@@ -117,7 +117,7 @@ export class MigrationSteps {
     const step: MigrationStep = {
       alter: (body) =>
         this.#take("an alteration", body, async () => {
-          await body(handleOver(this.#database, this.#database.executor));
+          await body(handleOver(this.#database, this.#database.executor, this.#database));
           await this.#commit(async () => ({}));
         }),
       transaction: (body) =>
