@@ -30,7 +30,7 @@ const CORE_PACKAGES =
 /** On two cores, the third worker computes while another one waits for a disk or a server. */
 const WORKERS = 3;
 /** A new worker needs a few seconds to load and compile the sources again. */
-const WORKER_LIFETIME_MS = 150_000;
+const WORKER_LIFETIME_MS = 400_000;
 
 export default {
   test: {

@@ -9,6 +9,7 @@ import { followReadme } from "./readme-reader.ts";
 // They are written for a POSIX shell.
 test.skipIf(process.platform === "win32")(
   "the commands of the README work with the packed release",
+  { tags: "deep" },
   async () => {
     const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
 

@@ -93,6 +93,7 @@ test.skipIf(process.platform === "win32")(
 
 test.skipIf(process.platform === "win32")(
   "the recipe for more cores spreads the reads of both clients over three processes",
+  { tags: "deep", timeout: 600_000 },
   async () => {
     const { shells } = await openShells();
     const shownPorts = ["5000", "5001", "5002", "27017", "27018", "27019"];
@@ -132,5 +133,4 @@ test.skipIf(process.platform === "win32")(
     );
     for (const answer of answers) expect(answer).toEqual({ _id: "A-1" });
   },
-  600_000,
 );

@@ -98,6 +98,7 @@ if (!canMount)
 
 test.runIf(canMount)(
   "nodes wait until the names of all are known, survive one, and find it at another address",
+  { tags: "deep" },
   async () => {
     await using cluster = await ComposeCluster.create();
     cluster.start("node1", 2);

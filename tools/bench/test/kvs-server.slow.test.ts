@@ -15,6 +15,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 test(
   "a server answers until it is stopped, and tells of its memory and its delays",
+  { tags: "deep", timeout: TIMEOUT_MS },
   async () => {
     const server = await KvsServer.start(join(folder, "data"));
     const address = `http://127.0.0.1:${server.port}/ready`;
@@ -28,7 +29,6 @@ test(
     expect(reading.loopDelayMaxMs).toBeGreaterThanOrEqual(0);
     await expect(fetch(address)).rejects.toThrow("fetch failed");
   },
-  TIMEOUT_MS,
 );
 
 test(

@@ -37,18 +37,22 @@ test(
   },
 );
 
-test("stores that end at the same write and hold different rows are found", async () => {
-  const cluster = await foundWith(async (fleet, name) => {
-    const environment = createNodeEnvironment();
-    const stopped = await findStoppedNode(environment, fleet.folderOf(name));
-    await using store = await Store.open(environment, stopped.store);
-    const batch = new ByteWriter();
-    encodeBatch(batch, [{ type: "put", key: encodeUtf8("name"), value: encodeUtf8(name) }]);
-    await store.replicated.apply(batch.view(), 2 ** 52);
-  });
+test(
+  "stores that end at the same write and hold different rows are found",
+  { tags: "deep" },
+  async () => {
+    const cluster = await foundWith(async (fleet, name) => {
+      const environment = createNodeEnvironment();
+      const stopped = await findStoppedNode(environment, fleet.folderOf(name));
+      await using store = await Store.open(environment, stopped.store);
+      const batch = new ByteWriter();
+      encodeBatch(batch, [{ type: "put", key: encodeUtf8("name"), value: encodeUtf8(name) }]);
+      await store.replicated.apply(batch.view(), 2 ** 52);
+    });
 
-  expect(await compareReplicas(cluster)).toEqual([
-    expect.stringContaining("n1 and n2 differ in"),
-    expect.stringContaining("n1 and n3 differ in"),
-  ]);
-});
+    expect(await compareReplicas(cluster)).toEqual([
+      expect.stringContaining("n1 and n2 differ in"),
+      expect.stringContaining("n1 and n3 differ in"),
+    ]);
+  },
+);

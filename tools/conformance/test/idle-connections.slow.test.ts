@@ -12,7 +12,7 @@ import { wait } from "../src/walks.ts";
 
 /** The server's default limit. */
 const DEFAULT_MAX = 10_000;
-const CONNECTIONS_MAX = fixtureSize(3000, DEFAULT_MAX);
+const CONNECTIONS_MAX = fixtureSize(1000, DEFAULT_MAX);
 /** Connections that never say hello. They end after 10 s, so on a busy machine they cannot help to fill the server. */
 const MUTE = CONNECTIONS_MAX / 10 - 1;
 /** Sockets beside them that send nothing at all. */

@@ -53,16 +53,20 @@ test.each([
   expect(outcome.reason).toContain(reason);
 });
 
-test("a file that fails without the change notices nothing, and the later files still run", async () => {
-  expect(await trials.tryAlone(HARMLESS, [BROKEN, LIMITS])).toMatchObject({
-    type: "unfit",
-    reason: expect.stringContaining(BROKEN),
-  });
-  expect(await trials.tryAlone(changeIncrement("return 0;"), [BROKEN, STEPS])).toMatchObject({
-    type: "noticed",
-    failedFile: STEPS,
-  });
-});
+test(
+  "a file that fails without the change notices nothing, and the later files still run",
+  { tags: "deep" },
+  async () => {
+    expect(await trials.tryAlone(HARMLESS, [BROKEN, LIMITS])).toMatchObject({
+      type: "unfit",
+      reason: expect.stringContaining(BROKEN),
+    });
+    expect(await trials.tryAlone(changeIncrement("return 0;"), [BROKEN, STEPS])).toMatchObject({
+      type: "noticed",
+      failedFile: STEPS,
+    });
+  },
+);
 
 test(
   "a test that hangs notices a change, and one that is long without the change does not",

@@ -2,17 +2,20 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { fixtureSize } from "../../toolchain/seeds.ts";
 import { type Outcome, compareOutcomes, runCallers } from "../src/concurrent/run-callers.ts";
 import { WORKLOADS } from "../src/concurrent/workloads.ts";
 import { startKvs } from "../src/servers.ts";
 
 const ALL = Object.keys(WORKLOADS);
 
-test.each([
+const LEVELS: [string, string[]][] = [
   ["snapshot", ALL],
   // Editors read what the others write, and do not repeat a transaction.
   ["serializable", ALL.filter((name) => name !== "editors")],
-])(
+];
+
+test.each(LEVELS.slice(0, fixtureSize(1, LEVELS.length)))(
   "with %s isolation, 16 callers meet only the errors that they expect, and two runs end alike",
   async (isolation, workloads) => {
     const folder = mkdtempSync(join(tmpdir(), "kvs-callers-"));

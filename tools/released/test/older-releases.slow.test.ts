@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { fixtureSize } from "../../toolchain/seeds.ts";
 import { startNode } from "../src/make-data.ts";
 import {
   PREVIOUS_RELEASE,
@@ -26,10 +25,11 @@ const PATIENCE = { timeoutMs: PATIENCE_MS };
 const OLDER = RELEASES.filter((each) => each !== PREVIOUS_RELEASE);
 const LAST_OLDER = OLDER.at(-1)!;
 
-for (const release of OLDER.slice(-fixtureSize(1, OLDER.length))) {
+for (const release of OLDER) {
   const missingCommit = await whyAbsent(release);
   test.skipIf(missingCommit !== undefined)(
     missingCommit ?? `nodes of ${release.name} are refused, and upgrade once all are stopped`,
+    { tags: "deep" },
     async () => {
       const folder = mkdtempSync(join(tmpdir(), "kvs-older-"));
       onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

@@ -21,8 +21,8 @@ function summaryOf(output: string): Summary {
   return JSON.parse(output.trimEnd().split("\n").at(-1)!) as Summary;
 }
 
-test("two processes count what one counts", async () => {
-  const given = ["--scenario", "transactions", "--seed", "3", "--seeds", "2", "--json"];
+test("two processes count what one counts", { tags: "deep" }, async () => {
+  const given = ["--scenario", "shortcuts", "--seed", "3", "--seeds", "2", "--json"];
 
   let output = "";
   const print = (text: string): void => void (output += text);

@@ -97,7 +97,8 @@ function embeddedRunOf(focus: FocusName): SeededRun {
   };
 }
 
-test.for(EMBEDDED)(
+// The first scenario has the features of the others.
+test.for(EMBEDDED.slice(0, IS_DEEP ? undefined : 1))(
   "%s equal the model in an embedded database that crashes",
   { timeout: TIMEOUT_MS },
   async ([, focus, count, states]) => {
@@ -115,7 +116,9 @@ test.for(EMBEDDED)(
   },
 );
 
-test.for<FocusName>(["model", "capped", "series", "past", "live"])(
+test.for<FocusName>(
+  IS_DEEP ? ["model", "capped", "series", "past", "live"] : ["model", "past", "live"],
+)(
   "a cluster with faults equals the model in the scenario %s",
   { timeout: TIMEOUT_MS },
   async (focus) => {
@@ -127,10 +130,12 @@ test.for<FocusName>(["model", "capped", "series", "past", "live"])(
   },
 );
 
-test.for([
+const RESTARTED = [
   ["documents", 21, {}, RACED],
   ["search", 4, { plan: NO_FAULTS }, []],
-] as const)(
+] as const;
+
+test.for(RESTARTED.slice(0, IS_DEEP ? undefined : 1))(
   "three nodes that restart in turn equal the model in the scenario %s",
   { timeout: TIMEOUT_MS },
   async ([focus, seed, faults, states]) => {

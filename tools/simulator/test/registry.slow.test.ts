@@ -1,14 +1,14 @@
-/** Replays one seed of most scenarios. registry.deep.test.ts replays many seeds of each. */
+/** Runs one seed of some scenarios. registry.deep.test.ts replays many seeds of each. */
 import { expect, test } from "vitest";
 import { scenarios } from "../src/registry.ts";
-import { FOCUSES } from "../src/scenarios/model/focuses.ts";
 import { firstRunOf, firstSeedOf, record } from "./seed-runs.ts";
 
-/** The tests of these scenarios run their listed seeds once, and only the deep tier replays them. */
-const EXPENSIVE = new Set(["storage", "queues", ...Object.keys(FOCUSES)]);
-const RUNS = scenarios.filter(({ name }) => !EXPENSIVE.has(name));
+/** These are replayed to show that a seed decides the whole run. */
+const REPLAYED = new Set(["cluster", "raft", "shared", "transactions"]);
+/** The other tests of these scenarios use fixed knobs. */
+const RUN_ONCE = new Set(["across", "backup", "regions", "standby"]);
 
-test.each(RUNS)(
+test.each(scenarios.filter(({ name }) => REPLAYED.has(name)))(
   "the scenario $name finds no violation, and gives the same run twice",
   { timeout: 600_000 },
   async (run) => {
@@ -16,5 +16,13 @@ test.each(RUNS)(
 
     expect(first.violations).toEqual([]);
     expect(await record(run, firstSeedOf(run))).toEqual(first);
+  },
+);
+
+test.each(scenarios.filter(({ name }) => RUN_ONCE.has(name)))(
+  "the scenario $name finds no violation",
+  { timeout: 600_000 },
+  async (run) => {
+    expect((await firstRunOf(run)).violations).toEqual([]);
   },
 );

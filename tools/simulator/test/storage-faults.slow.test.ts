@@ -73,7 +73,7 @@ test(
 
 test.each(fixedSeeds(1))(
   "the same in fifty larger operations, for the calls of seed %i",
-  { timeout: TIMEOUT_MS },
+  { tags: "deep", timeout: TIMEOUT_MS },
   async (seed) => {
     for (const isLasting of [false, true]) {
       const report = await exploreFaults(LONG_SCRIPT, {

@@ -2,6 +2,7 @@
 import { BASELINE_FORMAT, newestFormat } from "@kvs/codec/internal";
 import { noTestHooks } from "@kvs/env/internal";
 import { expect, test } from "vitest";
+import { fixtureSize } from "../../../../tools/toolchain/seeds.ts";
 import { type Sites, withSites } from "../standby/sites-world.ts";
 
 /** A format that only tests know. */
@@ -9,16 +10,18 @@ const FORMAT = newestFormat(noTestHooks) + 1;
 /** Longer than a standby node and its source remember their readers, one after the other. */
 const SETTLED_MS = 25_000;
 
-test.each([
-  ["the standby first", 3, ["b1", "b2", "b3", "a1", "a2", "a3"]],
-  ["the primary first", 3, ["a1", "a2", "a3", "b1", "b2", "b3"]],
+test.each(
   [
-    "the primary first, and the standby from its last node",
-    3,
-    ["a1", "a2", "a3", "b3", "b2", "b1"],
-  ],
-  ["a single server first", 1, ["a1", "b1", "b2", "b3"]],
-])("a new format waits for the last node of both sites: %s", async (_, a, order) => {
+    ["the standby first", 3, ["b1", "b2", "b3", "a1", "a2", "a3"]],
+    ["the primary first", 3, ["a1", "a2", "a3", "b1", "b2", "b3"]],
+    [
+      "the primary first, and the standby from its last node",
+      3,
+      ["a1", "a2", "a3", "b3", "b2", "b1"],
+    ],
+    ["a single server first", 1, ["a1", "b1", "b2", "b3"]],
+  ].filter((_, at) => at % fixtureSize(3, 1) === 0) as [string, number, string[]][],
+)("a new format waits for the last node of both sites: %s", async (_, a, order) => {
   const newer = new Set<string>();
   await withSites({ a, b: 3, newer }, async (sites) => {
     for (const host of order) {

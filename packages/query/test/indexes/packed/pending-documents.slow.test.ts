@@ -131,7 +131,7 @@ test("the sets of one database do not push out those of another", () =>
     expect([await derivedBy(all[0]!), await derivedBy(all[1]!)]).toEqual([0, 1]);
   }));
 
-test("a cached set does not keep its moment of the past in memory", () =>
+test("a cached set does not keep its moment of the past in memory", { tags: "deep" }, () =>
   new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
     const { engine } = await openEngine(environment, { path: "data", historyMs: 60_000 });
     const database = engine.database("default");
@@ -146,7 +146,8 @@ test("a cached set does not keep its moment of the past in memory", () =>
     const before = await searchMoments();
 
     expect(await searchMoments()).toBeLessThan(before + 6);
-  }));
+  }),
+);
 
 async function engineWith(
   given: Environment,
