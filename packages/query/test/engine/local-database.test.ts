@@ -2,6 +2,7 @@ import { type Clock, createRandom, sleep } from "@kvs/env";
 import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { CopiedChunks } from "../../src/engine/local-database.ts";
+import { newStorage, withDatabase } from "../fixture.ts";
 
 function withClock(body: (clock: Clock) => Promise<void>): Promise<void> {
   const world = new InstantWorld(new SimStorage({ random: createRandom(1) }));
@@ -45,3 +46,13 @@ test("a copy is given up also while a piece is being made", () =>
 
     expect(isOver).toBe(true);
   }));
+
+test.each([3_600_000, new Map([["mode", "on"]])])(
+  "setChangeRetention refuses %o in place of its options",
+  (given) =>
+    withDatabase(newStorage(), async (db) => {
+      await expect(db.setChangeRetention(given as never)).rejects.toMatchObject({
+        code: "BAD_OPTION",
+      });
+    }),
+);
