@@ -10,7 +10,7 @@ export function timeOf(version: number): string {
   return version === 0 ? "" : dateOf(version).toISOString();
 }
 
-/** A version, with its time in brackets. */
-export function momentOf(version: number): string {
-  return version === 0 ? "0" : `${version} (${timeOf(version)})`;
+/** A version, with its time in brackets. @param dateMs Default: the commit time, which includes any lead. */
+export function momentOf(version: number, dateMs: number = timestampToMs(version)): string {
+  return version === 0 ? "0" : `${version} (${new Date(dateMs).toISOString()})`;
 }

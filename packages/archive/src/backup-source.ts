@@ -6,7 +6,7 @@ import {
   hashesOf,
   throwIfCanceled,
 } from "@kvs/env/internal";
-import { type StampedBatch, type Store, type Timestamp } from "@kvs/txn";
+import { type Leads, type StampedBatch, type Store, type Timestamp } from "@kvs/txn/internal";
 import { archiveError } from "./archive-error.ts";
 import { type DeletionNote, type TimelineRecord } from "./layout.ts";
 
@@ -55,6 +55,8 @@ export interface BackupSource extends SourceContents {
   updateState(change: (state: string | undefined) => string): Promise<void>;
   /** Says, as JSON, from which other databases this one descends. Each full backup records it for those who tail the target. */
   history?(): Promise<unknown>;
+  /** Returns the table that gives the versions their dates, if the source has one. */
+  leads?(): Leads | Promise<Leads>;
   /** Whether this database has replaced the one that began a timeline, as a promoted standby has. It then takes the target over. */
   isSuccessorOf?(owner: Pick<TimelineRecord, "history" | "lineageId">): boolean;
   /** Whether the database refuses all writes for now, also `updateState`. Its remaining commits are uploaded anyway. */

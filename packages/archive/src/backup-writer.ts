@@ -17,7 +17,7 @@ import {
   within,
   withoutCode,
 } from "@kvs/env/internal";
-import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
+import { type Timestamp } from "@kvs/txn/internal";
 import { type ArchiveErrorCode, archiveError } from "./archive-error.ts";
 import { BackupJobs, type Schedule } from "./backup-jobs.ts";
 import { type BackupSource, HOLD_BYTES_DEFAULT } from "./backup-source.ts";
@@ -451,7 +451,7 @@ export class BackupWriter extends ManyFields {
     }
     if (this.#logError !== undefined) this.#trace("info", "the backup is working again");
     this.#logError = undefined;
-    const ageMs = this.#environment.clock.wallMs() - timestampToMs(head.lastTs);
+    const ageMs = this.#environment.clock.wallMs() - this.#shipper.dateOf(head.lastTs);
     const oldestMs = Math.min(startMs, Math.max(this.#unshippedSinceMs ?? 0, startMs - ageMs));
     this.#unshippedSinceMs = outcome === "full" ? oldestMs : undefined;
     if (head.timelineId !== this.#announcedTimelineId) this.#jobAlarm.ring();
@@ -503,7 +503,9 @@ export class BackupWriter extends ManyFields {
     const gap = `${this.#shipper.head?.timelineId} ${lastTs}`;
     if (this.#reportedGap === gap) return;
     this.#reportedGap = gap;
-    this.#noteLoss("ARCHIVE_GAP", describeGap(lastTs, cause), { version: lastTs });
+    this.#noteLoss("ARCHIVE_GAP", describeGap(this.#shipper.dateOf(lastTs), cause), {
+      version: lastTs,
+    });
   }
 
   /** The loss of a part or a manifest need not leave a gap, since an older full backup may reach the same moments. */
@@ -546,8 +548,8 @@ export class BackupWriter extends ManyFields {
   }
 }
 
-function describeGap(lastTs: Timestamp, cause: GapCause): string {
-  const gap = `the backup has a gap after ${isoOf(timestampToMs(lastTs))}, because`;
+function describeGap(lastMs: number, cause: GapCause): string {
+  const gap = `the backup has a gap after ${isoOf(lastMs)}, because`;
   switch (cause.type) {
     case "dropped":
       return `${gap} some later commits are no longer available`;

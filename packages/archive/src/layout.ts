@@ -9,6 +9,7 @@
  *   hashes/T/VERSION       a hash of the source's contents at that version
  *   proofs/T/TIME          a restore has matched a hash
  *   retention/T/N          the Nth value of the retention time; the last one is in force
+ *   leads/T/N              the source's table of leads before segment N; the last one of a timeline is in force
  *
  * 1. A timeline is one unbroken sequence of commits. Its log segments are numbered from 0, and each names the last timestamp of its
  *    predecessor. A listing therefore shows a missing segment, and reading shows a wrong one.
@@ -19,7 +20,7 @@
  */
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type Random } from "@kvs/env";
-import { type StampedBatch, type Timestamp } from "@kvs/txn";
+import { type Leads, type StampedBatch, type Timestamp } from "@kvs/txn/internal";
 import { damagedObject } from "./archive-error.ts";
 import { asDamage } from "./object-format.ts";
 
@@ -31,7 +32,8 @@ export type Folder =
   | "manifests"
   | "hashes"
   | "proofs"
-  | "retention";
+  | "retention"
+  | "leads";
 
 /** Digits of a timeline's number, and of every other number in a name. */
 const TIMELINE_DIGITS = 6;
@@ -59,7 +61,7 @@ export function isOwnName(name: string): boolean {
 }
 
 const OWN_NAME =
-  /^(?:timelines\/\d{6}|(?:log|deletions|hashes|proofs|retention)\/\d{6}\/\d{16}|manifests\/\d{6}\/\d{16}-[\da-f]{16}|parts\/\d{6}\/\d{16}-[\da-f]{16}\/\d{16})$/;
+  /^(?:timelines\/\d{6}|(?:log|deletions|hashes|proofs|retention|leads)\/\d{6}\/\d{16}|manifests\/\d{6}\/\d{16}-[\da-f]{16}|parts\/\d{6}\/\d{16}-[\da-f]{16}\/\d{16})$/;
 
 /** BACKUP in a name: when the full backup began, and which writer makes it. */
 export function backupIdOf(startedMs: number, writerId: string): string {
@@ -127,6 +129,11 @@ export interface HashRecord {
 export interface RetentionRecord {
   /** `null` keeps every backup. */
   readonly retainMs: number | null;
+}
+
+/** `leads/T/N`. */
+export interface LeadsRecord {
+  readonly leads: Leads;
 }
 
 export function encodeRecord(record: object): Uint8Array {

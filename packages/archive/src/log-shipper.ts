@@ -20,7 +20,7 @@
  *    segment, which the source knows. A copy from that time is refused by rule 3.
  */
 import { type Environment, type KvsError, assert, isKvsError } from "@kvs/env/internal";
-import { type Timestamp, timestampFromMs } from "@kvs/txn/internal";
+import { type Timestamp, dateOfVersion, timestampFromMs } from "@kvs/txn/internal";
 import { archiveError } from "./archive-error.ts";
 import { type BackupSource } from "./backup-source.ts";
 import { type OpenSeries, findDeletions } from "./deletions.ts";
@@ -38,6 +38,7 @@ import {
   timelineOf,
 } from "./layout.ts";
 import { type ObjectOrigin } from "./object-format.ts";
+import { LeadsUploader } from "./stored-leads.ts";
 import { type TargetClient, belongsTo, lastOf, unlessLost } from "./target-client.ts";
 
 /** Ids of earlier writers that the source keeps. The id in the newest segment is kept in any case. */
@@ -141,6 +142,7 @@ interface SavedState {
 
 export class LogShipper {
   readonly #deps: LogShipperDependencies;
+  readonly #leads: LeadsUploader;
   readonly writerId: string;
   /** Writers that came before this one. Their unfinished full backups may be removed. */
   earlierWriters: readonly string[] = [];
@@ -159,6 +161,7 @@ export class LogShipper {
 
   constructor(deps: LogShipperDependencies) {
     this.#deps = deps;
+    this.#leads = new LeadsUploader(deps.source, deps.target);
     this.writerId = drawId(deps.environment.random);
   }
 
@@ -170,6 +173,11 @@ export class LogShipper {
   /** The head, unless there is a sign that the target has lost it. A target that does not answer is no such sign. */
   get trustedHead(): LogHead | undefined {
     return this.#isInDoubt ? undefined : this.#head;
+  }
+
+  /** Returns when one of the uploaded commits was made, in milliseconds since 1970. */
+  dateOf(version: Timestamp): number {
+    return dateOfVersion(this.#leads.leads, version);
   }
 
   /**
@@ -292,6 +300,7 @@ export class LogShipper {
     this.#advance(head);
     this.#series = series;
     await this.#listDeletions(head, deletions);
+    await this.#leads.update(head);
     return true;
   }
 
@@ -344,6 +353,7 @@ export class LogShipper {
     else await this.#register(head.writerId);
     if (head.lastTs !== this.#head?.lastTs) this.#series = new Map();
     this.#advance(head);
+    await this.#leads.update(this.#head!);
   }
 
   /** Refuses what only an administrator's takeover allows. */
@@ -541,6 +551,7 @@ export class LogShipper {
     });
     this.#series = new Map();
     this.#advance({ ...origin, timeline, notBeforeTs, lineageId, segment: -1, lastTs: startTs });
+    await this.#leads.update(this.#head!);
   }
 
   /** Saves this writer's id in the source, unless it is there. @param isUnused As in `SavedState`. */

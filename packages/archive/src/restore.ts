@@ -12,7 +12,6 @@ import {
   removeTree,
   storePaths,
   timestampFromMs,
-  timestampToMs,
 } from "@kvs/txn/internal";
 import { archiveError } from "./archive-error.ts";
 import { isContinuedAt } from "./deletions.ts";
@@ -78,7 +77,7 @@ const UNFINISHED_NAMES: readonly string[] = [MARKER, WORK_FOLDER, "log", "keys"]
  * store and, unless the target is a folder, for a while also for the compressed full backup.
  *
  * @throws {KvsError} `ARCHIVE_OUTSIDE_WINDOW` or `ARCHIVE_DAMAGED`, whose message has the window that can be restored;
- *   `TXN_STORE_EXISTS` if the folder holds anything else; `ARCHIVE_KEY_MISMATCH`; errors of the target, the keys and the disk.
+ *   `MOMENT_AMBIGUOUS`; `TXN_STORE_EXISTS` if the folder holds anything else; `ARCHIVE_KEY_MISMATCH`; errors of the target, the keys and the disk.
  *
  * @example
  * ```ts
@@ -187,7 +186,7 @@ export async function* listDeletions(
       if (count !== undefined) all[at] = { ...all[at]!, count, lastVersion: deletion.lastVersion };
       else {
         latest.set(key, all.length);
-        all.push({ ...deletion, timeline, timeMs: timestampToMs(deletion.version) });
+        all.push({ ...deletion, timeline, timeMs: survey.dateOf(timeline, deletion.version) });
       }
     }
   }
@@ -254,7 +253,7 @@ async function buildStore(
     const { problems } = await survey.window();
     return {
       version,
-      timeMs: timestampToMs(version),
+      timeMs: survey.dateOf(backup.timeline, version),
       timeline: backup.timeline,
       isEncrypted,
       problems,
@@ -268,25 +267,29 @@ async function choosePlan(
   { at, timeline }: RestoreOptions,
   begunFrom: string | undefined,
 ): Promise<{ readonly backup: UsableBackup; readonly version: Timestamp }> {
-  const wanted =
-    at === undefined ? Infinity : "version" in at ? at.version : timestampFromMs(at.timeMs + 1) - 1;
+  const wantedIn = (backup: UsableBackup): Timestamp | undefined =>
+    at === undefined
+      ? Infinity
+      : "version" in at
+        ? at.version
+        : survey.versionOf(backup.timeline, at.timeMs);
+  // `notBeforeTs` was taken from the wall clock, so it has no lead.
+  const dateTs = at !== undefined && "timeMs" in at ? timestampFromMs(at.timeMs) : undefined;
   const isVersion = at !== undefined && "version" in at;
   const all = (await survey.usable()).filter(
     (each) => each.timeline === (timeline ?? each.timeline),
   );
-  const fitting = all.filter((backup) => {
-    if (wanted < backup.version) return false;
-    // As far as the target knows, nothing was committed between its newest commit and a later time.
-    const isAtEnd =
-      backup.isNewest || (at === undefined && timeline !== undefined && backup.isLast);
-    if (wanted > backup.toVersion && (isVersion || !isAtEnd)) return false;
-    return (
-      wanted >= backup.notBeforeTs ||
-      timeline !== undefined ||
-      (isVersion && wanted === backup.version)
-    );
-  });
-  const newest = fitting.at(-1);
+  // As far as the target knows, nothing was committed between its newest commit and a later time.
+  const isAtEnd = (backup: UsableBackup): boolean =>
+    backup.isNewest || (at === undefined && timeline !== undefined && backup.isLast);
+  const fits = (backup: UsableBackup): boolean => {
+    const wanted = wantedIn(backup);
+    if (wanted === undefined || wanted < backup.version) return false;
+    if (wanted > backup.toVersion && (isVersion || !isAtEnd(backup))) return false;
+    if (timeline !== undefined || (isVersion && wanted === backup.version)) return true;
+    return (dateTs ?? wanted) >= backup.notBeforeTs;
+  };
+  const newest = all.findLast(fits);
   if (newest === undefined) {
     const what =
       at === undefined
@@ -296,11 +299,11 @@ async function choosePlan(
           : isoOf(at.timeMs);
     throw await survey.refusal(timeline === undefined ? what : `${what} in timeline ${timeline}`);
   }
-  const begun = fitting.find(
-    (each) => each.name === begunFrom && each.timeline === newest.timeline,
+  const begun = all.find(
+    (each) => each.name === begunFrom && each.timeline === newest.timeline && fits(each),
   );
   const backup = begun ?? newest;
-  return { backup, version: Math.min(wanted, backup.toVersion) };
+  return { backup, version: Math.min(wantedIn(backup)!, backup.toVersion) };
 }
 
 /** Moves the finished store up into the result's folder. A crash in between begins the restore anew. */

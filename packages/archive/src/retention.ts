@@ -1,6 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { type Folder, numberOf, timelineOf } from "./layout.ts";
 import { isLocked } from "./object-store.ts";
+import { findLeads } from "./stored-leads.ts";
 import { type FoundBackup, Survey } from "./survey.ts";
 import { type TargetClient, lastOf } from "./target-client.ts";
 
@@ -69,6 +70,11 @@ export async function applyRetention(
   });
   const inForce = (await lastOf(target.list("retention/"))) ?? "";
   await remove(target, "retention", (name) => name < inForce);
+  const leads = await findLeads(target);
+  await remove(target, "leads", (name) => {
+    const timeline = timelineOf(name);
+    return timeline < (first?.timeline ?? 0) || name < (leads.get(timeline) ?? "");
+  });
   if (first === undefined) return;
   const { timeline, version } = first;
   const inTimeline = backupsFrom(survey.backups, first).filter(

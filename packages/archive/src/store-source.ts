@@ -5,7 +5,7 @@ import { type BackupSource, storeContents } from "./backup-source.ts";
 
 export interface StoreSourceOptions extends Pick<
   BackupSource,
-  "identity" | "describe" | "skipToNewest"
+  "identity" | "describe" | "skipToNewest" | "leads"
 > {
   /** The store's directory. The writers' state is its file `backup`, which no copy or restore of the store contains. */
   readonly path: string;

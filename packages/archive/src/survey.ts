@@ -1,9 +1,23 @@
 import { isoOf } from "@kvs/codec/internal";
 import { type KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
-import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
+import {
+  type Leads,
+  type Timestamp,
+  dateOfVersion,
+  timestampToMs,
+  versionOfDate,
+} from "@kvs/txn/internal";
 import { archiveError, damagedObject } from "./archive-error.ts";
-import { type Manifest, lastTsOf, nameOf, numberOf, timelineOf } from "./layout.ts";
+import {
+  type LeadsRecord,
+  type Manifest,
+  lastTsOf,
+  nameOf,
+  numberOf,
+  timelineOf,
+} from "./layout.ts";
 import { isArchived } from "./object-store.ts";
+import { findLeads } from "./stored-leads.ts";
 import { type TargetClient } from "./target-client.ts";
 
 /** What can be restored from a target. Times are milliseconds since 1970. */
@@ -94,6 +108,8 @@ export class Survey {
   readonly #logs = new Map<number, TimelineLog>();
   readonly #errors = new Map<string, KvsError>();
   readonly #segmentEnds = new Map<string, Timestamp>();
+  /** By timeline. `undefined` if the table cannot be read. */
+  readonly #leads = new Map<number, Leads | undefined>();
   /** The ids of full backups with a missing or damaged part. */
   readonly #broken = new Set<string>();
   /** The older timelines from before encryption was turned on or off. That is no damage. */
@@ -119,6 +135,7 @@ export class Survey {
     await survey.#readManifests();
     for (const backup of survey.#allBackups) await survey.#countParts(backup);
     await survey.#listLog();
+    await survey.#readLeads();
     for await (const name of target.list("timelines/")) survey.#logOf(timelineOf(name));
     for await (const name of target.list("proofs/")) {
       survey.lastProofMs = Math.max(survey.lastProofMs ?? 0, numberOf(name));
@@ -126,11 +143,34 @@ export class Survey {
     return survey;
   }
 
-  /** Reads only the manifests, for `readerOf`. */
-  static async ofManifests(target: TargetClient): Promise<Pick<Survey, "readerOf">> {
+  /** Reads only the manifests and the leads. */
+  static async ofManifests(target: TargetClient): Promise<Pick<Survey, "readerOf" | "dateOf">> {
     const survey = new Survey(target);
     await survey.#readManifests();
+    await survey.#readLeads();
     return survey;
+  }
+
+  /** Returns when a commit was made, in milliseconds since 1970. */
+  dateOf(timeline: number, version: Timestamp): number {
+    return dateOfVersion(this.#leads.get(timeline) ?? [], version);
+  }
+
+  /** Returns the earliest date of a range of versions. After a clock was set back, it is not that of the first. */
+  earliestDateOf(timeline: number, from: Timestamp, to: Timestamp): number {
+    const versions = (this.#leads.get(timeline) ?? []).map(({ version }) => version);
+    const firsts = [from, ...versions.filter((version) => version > from && version <= to)];
+    return Math.min(...firsts.map((version) => this.dateOf(timeline, version)));
+  }
+
+  /**
+   * Returns the last version of a date, or `undefined` if the timeline's leads are damaged.
+   *
+   * @throws {KvsError} `MOMENT_AMBIGUOUS`.
+   */
+  versionOf(timeline: number, dateMs: number): Timestamp | undefined {
+    const leads = this.#leads.has(timeline) ? this.#leads.get(timeline) : [];
+    return leads && versionOfDate(leads, dateMs);
   }
 
   /** The client that opens a timeline's objects; `undefined` for an older, encrypted timeline if there is no key. */
@@ -163,7 +203,7 @@ export class Survey {
 
   async window(): Promise<RestoreWindow> {
     const usable = await this.#usableOf(this.#allBackups);
-    const ranges = rangesOf(usable).map((range) =>
+    const ranges = rangesOf(usable, this).map((range) =>
       this.#otherKeyTimelines.has(range.timeline) ? { ...range, isPlain: true as const } : range,
     );
     const gaps = ranges.flatMap(({ toMs, isNewest }, at) => {
@@ -261,6 +301,18 @@ export class Survey {
     if (found !== undefined) into.push({ ...found, name, timeline, id: name.split("/")[2]! });
   }
 
+  async #readLeads(): Promise<void> {
+    for (const [timeline, name] of await findLeads(this.#target)) {
+      try {
+        const record = await this.readerOf(timeline)?.readRecord<LeadsRecord>(name);
+        this.#leads.set(timeline, record?.leads);
+      } catch (error) {
+        this.noteProblem(error, name);
+        this.#leads.set(timeline, undefined);
+      }
+    }
+  }
+
   async #countParts({ timeline, id, parts }: FoundBackup): Promise<void> {
     const present = await this.#target.countParts(timeline, id);
     if (present >= parts) return;
@@ -349,15 +401,16 @@ function inOrder(one: FoundBackup, other: FoundBackup): number {
 const RANGES_NAMED_MAX = 4;
 
 /** Backups that reach the same segment form one range, which begins with the oldest of them. */
-function rangesOf(usable: readonly UsableBackup[]): RestoreRange[] {
+function rangesOf(usable: readonly UsableBackup[], survey: Survey): RestoreRange[] {
   const firsts = usable.filter((backup, at) => {
     const before = usable[at - 1];
     return before?.timeline !== backup.timeline || before.toSegment !== backup.toSegment;
   });
   return firsts.map(({ timeline, version, notBeforeTs, toVersion, isNewest }) => {
-    const fromMs = timestampToMs(Math.max(version, notBeforeTs));
+    const firstMs = survey.earliestDateOf(timeline, version, toVersion);
+    const fromMs = Math.max(firstMs, timestampToMs(notBeforeTs));
     // Before a gap, the millisecond of the last commit may have had further ones.
-    const toMs = Math.max(fromMs, timestampToMs(toVersion) - (isNewest ? 0 : 1));
+    const toMs = Math.max(fromMs, survey.dateOf(timeline, toVersion) - (isNewest ? 0 : 1));
     return { timeline, fromVersion: version, toVersion, fromMs, toMs, isNewest };
   });
 }

@@ -1,12 +1,6 @@
 import { isoOf } from "@kvs/codec/internal";
 import { type Environment, KvsError, isKvsError, quote } from "@kvs/env/internal";
-import {
-  type Store,
-  type Timestamp,
-  makeDirectory,
-  removeTree,
-  timestampToMs,
-} from "@kvs/txn/internal";
+import { type Store, type Timestamp, makeDirectory, removeTree } from "@kvs/txn/internal";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { hashContents } from "./backup-source.ts";
 import { type HashRecord, drawId, nameOf, numberOf, timelineOf } from "./layout.ts";
@@ -77,7 +71,7 @@ export async function verifyBackup(
   const path = `${options.scratchPath}/${WORK_FOLDER}`;
   await makeDirectory(environment, path);
   const lock = await disk.lock(`${path}/lock`);
-  let proof: Omit<BackupProof, "window">;
+  let proof: Omit<BackupProof, "window" | "timeMs">;
   try {
     proof = await prove(
       { environment, target, options, path: `${path}/replay` },
@@ -99,7 +93,8 @@ export async function verifyBackup(
     .catch((error: unknown) => {
       if (!isKvsError(error) || !/^(?:TARGET|KEY)_/.test(error.code)) throw error;
     });
-  return { ...proof, window: await withLostCommits(target, await survey.window()) };
+  const timeMs = survey.dateOf(backup.timeline, proof.version);
+  return { ...proof, timeMs, window: await withLostCommits(target, await survey.window()) };
 }
 
 /**
@@ -136,7 +131,7 @@ async function prove(
   { environment, target, options, path }: Proving,
   backup: UsableBackup,
   hashName: string,
-): Promise<Omit<BackupProof, "window">> {
+): Promise<Omit<BackupProof, "window" | "timeMs">> {
   const version = numberOf(hashName);
   const recorded = await target.readRecord<HashRecord>(hashName);
   if (recorded === undefined) throw damagedObject(hashName, "is missing");
@@ -163,7 +158,6 @@ async function prove(
     await replay.applyUpTo(backup.toVersion);
     return {
       ...found,
-      timeMs: timestampToMs(version),
       replayedToVersion: replay.store.publishedTs,
     };
   } finally {

@@ -20,6 +20,12 @@ export const FORMAT_25 = 25;
 /** The newest format of the previous release. Data that is opened for writing has at least this format. */
 export const BASELINE_FORMAT = 25;
 
+/**
+ * No commit's version has this value in its 12-bit counter. A read at such a version asks for the
+ * date in its other bits. Release 0.3.0 takes it for a late version of that millisecond.
+ */
+export const DATE_TICK = 4000;
+
 /** The newest format that this program knows. */
 export function newestFormat({ furtherFormats = 0 }: TestHooks): number {
   return FORMAT_25 + furtherFormats;

@@ -21,6 +21,7 @@ export {
   FIRST_FORMAT,
   newestFormat,
   BASELINE_FORMAT,
+  DATE_TICK,
   FORMAT_24,
   FORMAT_25,
 } from "./data-format.ts";

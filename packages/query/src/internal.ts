@@ -14,3 +14,4 @@ export {
   takeProgramFork,
 } from "./engine/open/server-folder.ts";
 export { versionOfToken } from "./rows/change-log-rows.ts";
+export { readLeads } from "./rows/lead-table.ts";

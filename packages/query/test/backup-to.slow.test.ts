@@ -52,6 +52,24 @@ async function put(name: string, key: string, options?: OpenOptions): Promise<vo
   await db.kv.put(key, "secret value");
 }
 
+test("after a start with a fast clock, a restore to a date has the commits up to that date", async () => {
+  const { now } = Date;
+  const fast = vi.spyOn(Date, "now").mockImplementation(() => now() + 3_600_000);
+  await put("data", "early", backedUp).finally(() => fast.mockRestore());
+  await using db = await open(at("data"), backedUp);
+  await db.kv.put("wanted", 1);
+  const timeMs = Date.now();
+  await vi.waitUntil(() => Date.now() > timeMs + 100);
+  await db.kv.put("unwanted", 1);
+  await db.continuousBackup!.flush();
+
+  await restore("restored", { at: { timeMs } });
+
+  await using restored = await open(at("restored"), SIZES);
+  const values = await restored.kv.getMany(["early", "wanted", "unwanted"]);
+  expect(values).toEqual(["secret value", 1, undefined]);
+});
+
 test("a deleted collection comes back from the version that the list of deletions names", async () => {
   const target = openTarget(at("target"));
   await using db = await open(at("data"), backedUp);

@@ -4,6 +4,7 @@ import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { Store, Transactions } from "@kvs/txn";
 import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { openDatabase } from "../src/index.ts";
+import { LeadTable } from "../src/rows/lead-table.ts";
 import { RowStore } from "../src/rows/row-store.ts";
 
 /** Few frames and short segments, so that a small store meets every limit. */
@@ -60,6 +61,7 @@ export async function withRows<T>(
         clock,
         random,
         rows: store,
+        leads: new LeadTable(clock, store),
         log: store.commitLog,
         transactions,
         sortSpace,

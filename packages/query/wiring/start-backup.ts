@@ -12,6 +12,7 @@ import { withoutLinks } from "@kvs/node/internal";
 import { type Store } from "@kvs/txn";
 import { type RunningBackup, uploadIntervalMsOf } from "../src/engine/open/backup-options.ts";
 import { DeletionNames } from "../src/engine/inspect/deletion-names.ts";
+import { readLeads } from "../src/rows/lead-table.ts";
 import { type BackupPlan, type OpenOptions } from "../src/engine/open/open-database.ts";
 
 /**
@@ -57,6 +58,7 @@ export function planBackup(
       identity: path,
       describe: (batch) => names.describe(batch),
       skipToNewest: () => names.reload(),
+      leads: () => readLeads(opened),
     });
     const writer = BackupWriter.start(environment, { ...settings, source, target });
     return {

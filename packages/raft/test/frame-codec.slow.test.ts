@@ -155,6 +155,30 @@ test("a field behind those that are known is skipped, and so is a kind that is n
   expect(decoded.unknownCount).toBe(1);
 });
 
+test("heartbeats keep their clocks, with and without the other optional fields", () => {
+  const envelope = { group: 8, from: 1, to: 2, term: 5, round: 9, format: 25 };
+  const request = {
+    ...envelope,
+    type: "heartbeat-request",
+    commitIndex: 4,
+    stableIndex: 0,
+  } as const;
+  const response = {
+    ...envelope,
+    type: "heartbeat-response",
+    patienceTicks: 0,
+    newestFormat: 25,
+    clock: { askedMs: 70_000, wallMs: 1_800_000_000_000 },
+  } as const;
+  const messages = [
+    { ...request, clock: { askedMs: 70_000, errorMs: -5000 } },
+    response,
+    { ...response, isWithdrawn: true, roomBytes: 5000 },
+  ];
+
+  expect(outcomeOf(encodeFrame(CLUSTER, messages))).toEqual(messages);
+});
+
 test("a heartbeat of the first format of data is as long as that of a program which knew no other", () => {
   const envelope = { group: 8, from: 1, to: 2, term: 5 };
   const request = { ...envelope, round: 9, commitIndex: 40, stableIndex: 0 };

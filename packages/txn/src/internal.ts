@@ -35,6 +35,16 @@ export {
   timelinePath,
 } from "./base/store-files.ts";
 export { NO_INITIAL_FORMAT, baselineFormat, isOnlyReading } from "./base/store-format.ts";
+export {
+  CLOCK_TOLERANCE_MS,
+  type Lead,
+  type Leads,
+  dateOfVersion,
+  leadAt,
+  leadSince,
+  versionOfDate,
+  withLead,
+} from "./base/leads.ts";
 export { HybridClock, timestampFromMs, timestampToMs } from "./base/timestamp.ts";
 export { UNORDERED } from "./commit/autocommit-write.ts";
 export { decodePreparedRow } from "./commit/prepared-format.ts";

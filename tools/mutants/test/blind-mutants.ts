@@ -64,8 +64,8 @@ export const mutants: readonly Mutant[] = [
     id: "blind.backup-restore-last-millisecond",
     breaks: "a restore to a time leaves out the commits of that very millisecond",
     file: "packages/archive/src/restore.ts",
-    find: "timestampFromMs(at.timeMs + 1) - 1",
-    replace: "timestampFromMs(at.timeMs) - 1",
+    find: "versionOf(backup.timeline, at.timeMs)",
+    replace: "versionOf(backup.timeline, at.timeMs - 1)",
     tests: { "packages/archive/test/backup-writer.slow.test.ts": "every moment can be restored" },
   },
   {

@@ -15,7 +15,6 @@ import {
 import { isoOf } from "@kvs/codec/internal";
 import { formatSize, isKvsError, withoutCode } from "@kvs/env/internal";
 import { createNodeEnvironment } from "@kvs/node";
-import { timestampToMs } from "@kvs/txn/internal";
 import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
 import type { Output } from "../output.ts";
 import { KEY_FLAGS, type OfflineFlags, providerOf } from "./encryption.ts";
@@ -136,9 +135,9 @@ export async function withScratchDirectory(
 async function printProof(output: Output, proof: BackupProof): Promise<void> {
   const { version, timeMs, replayedToVersion: newest, window } = proof;
   const what = window.problems.length === 0 ? "the backup" : "a part of the backup";
-  await output.say(
-    `${what} can be restored up to ${isoOf(timestampToMs(newest))} (version ${newest})`,
-  );
+  const untilMs =
+    window.ranges.findLast(({ fromVersion }) => fromVersion <= newest)?.toMs ?? timeMs;
+  await output.say(`${what} can be restored up to ${isoOf(untilMs)} (version ${newest})`);
   await output.say(
     `  a test restore matched the checksum that the database recorded at ${isoOf(timeMs)} (version ${version})`,
   );

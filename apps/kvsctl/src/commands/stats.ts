@@ -37,11 +37,12 @@ export function stats(invocation: Invocation): Promise<void> {
   });
 }
 
-function historyRows({ oldestVersion, isShortened, bytes, maxBytes }: HistoryStatus): string[][] {
+function historyRows(status: HistoryStatus): string[][] {
+  const { oldestVersion, oldestMs, isShortened, bytes, maxBytes } = status;
   const cause = isShortened === true ? ", because the history has reached its size limit" : "";
   const limit = maxBytes === undefined ? "" : ` of ${formatSize(maxBytes)}`;
   return [
-    ["history starts at", momentOf(oldestVersion) + cause],
+    ["history starts at", momentOf(oldestVersion, oldestMs) + cause],
     ...(bytes === undefined ? [] : [["history on disk", formatSize(bytes) + limit]]),
   ];
 }

@@ -28,6 +28,7 @@ export interface AccessOptions {
   readonly isEmpty?: boolean;
   /** After so many entries the cluster's log is truncated. Default: never. */
   readonly logEntries?: number;
+  readonly historyMs?: number;
   readonly requestsMax?: number;
   readonly connectionsMax?: number;
   readonly ruledLimits?: Partial<RuledLimits>;
@@ -208,7 +209,12 @@ export class AccessWorld {
       cluster: { nodeName: name, nodes: names.map((host) => ({ name: host, host, port: 5000 })) },
       join,
       tls,
-      store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 64 << 10 },
+      store: {
+        path: "data",
+        memoryBytes: 1 << 20,
+        segmentBytes: 64 << 10,
+        historyMs: this.#options.historyMs,
+      },
       raft: logEntries === undefined ? {} : { snapshotEntries: logEntries, keptEntries: 1 },
       onFailure: (error) => {
         throw error;

@@ -242,6 +242,28 @@ test("a later tenant of the same name gets nothing of a dropped one, not its cha
     expect(await codeOf(second.at(version + 1).kv.get("old"))).toBe("MOMENT_TOO_OLD");
   }));
 
+test("with a lead, a tenant reads its own past by date, and not that of a dropped tenant", () =>
+  withAccess({ historyMs: 86_400_000 }, async (world) => {
+    const { clock } = world.simulation.host("n1");
+    const now = async (): Promise<Date> => {
+      const date = new Date(clock.wallMs(world.simulation.nowMicros));
+      await world.sleep(100);
+      return date;
+    };
+    clock.jump(3_600_000);
+    await world.root.kv.put("early", true);
+    clock.jump(-3_600_000);
+    await (await tenant(world, "acme")).kv.put("k", "first");
+    const ofFirst = await now();
+    await world.root.tenants().drop("acme");
+    const second = await tenant(world, "acme");
+
+    await second.kv.put("k", "second");
+
+    expect(await second.at(await now()).kv.get("k")).toBe("second");
+    expect(await codeOf(second.at(ofFirst).kv.get("k"))).toBe("MOMENT_TOO_OLD");
+  }));
+
 test("dropping a tenant revokes the roles and grants that name it, and no others", () =>
   withAccess({ nodes: THREE }, async (world) => {
     const { users } = world;

@@ -303,7 +303,7 @@ const TOLD_AS: Partial<Record<CodeName, readonly string[]>> = {
   WriteConflict: ["TXN_CONFLICT", "TXN_DEADLOCK", "TXN_LOCK_TIMEOUT"],
   NoSuchTransaction: ["TXN_ENDED", "TXN_TIMEOUT"],
   SnapshotTooOld: ["TXN_SNAPSHOT_TOO_OLD", "MOMENT_TOO_OLD"],
-  InvalidOptions: ["MOMENT_IN_FUTURE"],
+  InvalidOptions: ["MOMENT_IN_FUTURE", "MOMENT_AMBIGUOUS"],
   TransactionTooLarge: ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE"],
   DuplicateKey: ["DUPLICATE_ID", "DUPLICATE_KEY"],
   DocumentValidationFailure: ["SCHEMA_VIOLATION"],

@@ -32,7 +32,7 @@ export function isOfHistory(
 
 /** A moment with all acknowledged writes. The newest commit itself may be about to leave the window. */
 export async function presentVersion(clock: Clock, replica: LocalReplica): Promise<number> {
-  // The last version of a millisecond stands for a date, so it is never taken for a commit that a promotion has lost.
+  // The last version of a millisecond is never taken for a commit that a promotion has lost.
   const settled = versionAt(clock.wallMs() - SETTLED_MS) - 1;
   await replica.confirm?.();
   return Math.max(replica.version, settled);

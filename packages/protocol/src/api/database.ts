@@ -173,7 +173,7 @@ export interface Database extends AsyncDisposable, HasCollections {
    * needs the option `history`. See docs/history.md.
    *
    * @throws {KvsError} `BAD_OPTION`. Each read checks that the moment is available, and throws
-   *   `HISTORY_OFF`, `MOMENT_TOO_OLD` or `MOMENT_IN_FUTURE` if it is not.
+   *   `HISTORY_OFF`, `MOMENT_TOO_OLD`, `MOMENT_IN_FUTURE` or `MOMENT_AMBIGUOUS` if it is not.
    *
    * @example
    * ```ts

@@ -157,6 +157,8 @@ export interface DatabaseProvider {
   pendingDocuments?(): number;
   /** How far the newest commit's time is ahead of the system clock; 0 if that is at most a few seconds. */
   clockLeadMs?(): number;
+  /** How far the system clock is ahead of the other members' clocks; 0 if they agree within a few seconds. */
+  clockErrorMs?(): number;
   /** Statistics of the live queries of all its databases, if available. */
   liveFigures?(): LiveFigures;
   /** The waits for locks in all its databases. Without it, the list of operations shows none. */

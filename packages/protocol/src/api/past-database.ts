@@ -1,3 +1,4 @@
+import { DATE_TICK } from "@kvs/codec/internal";
 import type { Database } from "./database.ts";
 import type { KeyValue } from "./key-value.ts";
 import type { DatabaseExecutor, Executor } from "../executors/executor.ts";
@@ -9,8 +10,8 @@ import { FIRST_VERSION_MS, VERSIONS_PER_MS } from "./cluster-time.ts";
  * A read-only view of a database as it was at one moment. It holds nothing open between calls, so
  * you do not need to close it. See docs/history.md.
  *
- * Its reads can throw `HISTORY_OFF`, `MOMENT_TOO_OLD` and `MOMENT_IN_FUTURE`. Writes to its
- * collections throw `BAD_OPTION`.
+ * Its reads can throw `HISTORY_OFF`, `MOMENT_TOO_OLD`, `MOMENT_IN_FUTURE` and `MOMENT_AMBIGUOUS`.
+ * Writes to its collections throw `BAD_OPTION`.
  */
 export interface PastDatabase extends Pick<
   Database,
@@ -20,10 +21,15 @@ export interface PastDatabase extends Pick<
   readonly kv: Pick<KeyValue, "get" | "getEntry" | "getMany" | "getEntries" | "scan">;
 }
 
-/** The version that a moment stands for. A date includes all commits of its millisecond. @throws {KvsError} `BAD_OPTION`. */
+/**
+ * Returns `CallerContext.at` for a version or a date. Only the database can convert a date, so it
+ * is marked with `DATE_TICK`.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
 export function versionOfMoment(moment: Date | number): number {
   const ms = (moment as Partial<Date> | undefined)?.getTime?.(); // `instanceof` fails under fake timers
-  const last = ms === undefined ? moment : (ms + 1 - FIRST_VERSION_MS) * VERSIONS_PER_MS - 1;
+  const last = ms === undefined ? moment : (ms - FIRST_VERSION_MS) * VERSIONS_PER_MS + DATE_TICK;
   if (Number.isInteger(last) && (ms !== undefined || (last as number) >= 0))
     return Math.min(Math.max(last as number, 0), Number.MAX_SAFE_INTEGER);
   throw badArgument(

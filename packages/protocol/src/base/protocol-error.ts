@@ -104,6 +104,8 @@ import { type KvsErrorOptions, KvsError, isKvsError } from "@kvs/env";
  *   read.
  * - `MOMENT_IN_FUTURE`: the time in `at` is more than a second ahead of the database's clock; use an earlier time, or check
  *   both clocks.
+ * - `MOMENT_AMBIGUOUS`: the database's clock was set back, and showed the time in `at` twice; pass one of the versions that
+ *   the message names.
  * - `CHANGES_OFF`: the change log is turned off; an administrator can turn it on with
  *   `setChangeRetention`.
  * - `TXN_IN_DOUBT`: one of the databases in `transactionAcross` did not respond. If `outcome` is
@@ -171,6 +173,7 @@ export type ProtocolErrorCode =
   | "HISTORY_OFF"
   | "MOMENT_TOO_OLD"
   | "MOMENT_IN_FUTURE"
+  | "MOMENT_AMBIGUOUS"
   | "CHANGES_OFF"
   | "TXN_IN_DOUBT"
   | "LEASE_LOST"

@@ -61,8 +61,8 @@ export interface CallerContext {
   /** How fresh the data of a read must be. */
   readonly consistency?: ReadConsistency | undefined;
   /**
-   * A read sees the commits up to this version, and no others. An executor that cannot read at a
-   * past version must refuse the request.
+   * A read sees the commits up to this version, and no others. With `DATE_TICK` it names a date. An
+   * executor that cannot read at a past version must refuse the request.
    */
   readonly at?: number | undefined;
   /** The session and sequence number of a write, so that it is executed once if it is retried. */

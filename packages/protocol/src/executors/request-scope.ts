@@ -18,6 +18,8 @@ export interface RequestScope {
   readonly transaction?: string | undefined;
   /** A watch hides the commits up to this version from its pipeline, except a database's drop. */
   readonly afterVersion?: number | undefined;
+  /** Throws if the caller may not read at this version. It gets `at` after a date was converted. */
+  readonly admitMoment?: ((version: number) => void) | undefined;
   /** Whether a collection that the request creates gets insertion order. Gateways set it. */
   readonly insertionOrder?: boolean | undefined;
   /**

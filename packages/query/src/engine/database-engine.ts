@@ -35,6 +35,7 @@ import { IndexService } from "./catalog/index-service.ts";
 import { BackgroundTask } from "../rows/background-task.ts";
 import { Calendar } from "../rows/calendar.ts";
 import { Expiry } from "../rows/expiry.ts";
+import { LeadTable } from "../rows/lead-table.ts";
 import { LeaseFence } from "./lease-fence.ts";
 import { LiveQueries } from "./live/live-queries.ts";
 import { LocalDatabase } from "./local-database.ts";
@@ -62,6 +63,8 @@ export interface EngineDependencies {
   readonly timeline?: StoreTimeline;
   /** The other stores that it asks about such transactions. Default: none. */
   readonly acrossPeers?: readonly AcrossParty[] | undefined;
+  /** How far the wall clock is ahead of those of the cluster's other members. Default: 0. */
+  readonly clockErrorMs?: () => number;
   /** Nothing is written, not even to remove what has expired. Default: false. */
   readonly isReadOnly?: boolean;
   /** A database whose changes stay out of the change log. */
@@ -129,6 +132,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       sortSpace,
       indexCaches: environment.indexCaches ?? new IndexCaches(),
       slowQueries,
+      leads: new LeadTable(clock, rows),
+      clockErrorMs: deps.clockErrorMs,
       tokenSeals: new TokenSeals(environment, rows),
       shortcuts: shortcutsOf(environment),
       thresholds: thresholdsOf(environment.hooks),
@@ -200,9 +205,11 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     });
     engine = new DatabaseEngine(environment, deps, transactions, { log, changes });
     if (source.isReadOnly !== true) engine.#startNameSweep();
-    if (deps.isReadOnly === true) return engine;
-    engine.clockLeadMs(); // it logs a lead
     try {
+      if (source.isReadOnly === true) await engine.leads.start(log);
+      if (deps.isReadOnly === true) return engine;
+      engine.clockLeadMs(); // it logs a lead
+      await engine.leads.start(log, engine.#rows);
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
         await part.start();
       await engine.#across.start();
@@ -261,6 +268,11 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   /** As `DatabaseProvider.clockLeadMs`. */
   clockLeadMs(): number {
     return this.#rows.calendar!.leadMs();
+  }
+
+  /** Internal to KVS. Gives versions their dates. */
+  get leads(): LeadTable {
+    return this.#rows.leads;
   }
 
   /** Internal to KVS. The outdated geospatial indexes of all databases. Only an engine that writes knows them. */
@@ -349,6 +361,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper, this.#across];
     await Promise.all(tasks.map((each) => each.stop()));
     await this.#nameSweep?.stop();
+    await this.leads.stop();
     await this.#rows.tokenSeals!.stop();
     this.#spaces.catalogs.caches.evictAll();
     this.past.close();

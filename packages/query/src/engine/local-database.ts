@@ -146,7 +146,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     if (context.claims !== undefined)
       return this.#underRules(request, context as RuledContext) as AnswerTo<R>;
     if (context.at !== undefined)
-      return this.#deps.past.execute(this.#name, request, context, context.at) as AnswerTo<R>;
+      return this.#deps.past.execute(this.#name, request, context) as AnswerTo<R>;
     const implied = context.insertionOrder === true ? impliedCollection(request) : undefined;
     if (implied === undefined) return super.execute(request, context);
     // A drop may come between the creation and the write: see `unlessDropped`.

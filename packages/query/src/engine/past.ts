@@ -5,8 +5,8 @@
  * moment for the present: dropped and renamed collections are there, values expire by its time, and nothing that the engine
  * keeps in memory for the present is read or replaced.
  */
-import { isoOf } from "@kvs/codec/internal";
-import { sleep } from "@kvs/env";
+import { DATE_TICK, isoOf } from "@kvs/codec/internal";
+import { type Soon, andThen, sleep } from "@kvs/env/internal";
 import {
   type Batches,
   type DataRequest,
@@ -20,10 +20,14 @@ import {
 } from "@kvs/protocol/internal";
 import {
   type CommitLog,
+  type Leads,
   type ScanOptions,
   type Snapshot,
   type Timestamp,
+  dateOfVersion,
+  leadAt,
   timestampToMs,
+  versionOfDate,
 } from "@kvs/txn/internal";
 import { KeyRows } from "../execution/key-rows.ts";
 import { SpaceList } from "../indexes/space-list.ts";
@@ -88,18 +92,19 @@ export class Past {
 
   /** `undefined` if history is off. */
   get status(): HistoryStatus | undefined {
+    const { leads } = this.#deps;
     const { history } = this.#deps.rows;
     if (history === undefined) return undefined;
     const { windowMs, oldestTs } = history;
-    return { windowMs, oldestVersion: oldestTs, oldestMs: timestampToMs(oldestTs) };
+    return { windowMs, oldestVersion: oldestTs, oldestMs: dateOfVersion(leads.known, oldestTs) };
   }
 
   /** @throws {KvsError} `BAD_OPTION` for what is no read; as `untilPassed`; `MOMENT_TOO_OLD`, `HISTORY_LOST`. */
-  execute(database: string, request: DataRequest, context: RequestContext, at: Timestamp): unknown {
+  execute(database: string, request: DataRequest, context: RequestContext): unknown {
     requireRead(request);
     return whileHeld(
       request,
-      () => this.enter(at),
+      () => this.enter(context),
       (moment) => moment.of(database).executor.execute(request, context),
     );
   }
@@ -108,12 +113,26 @@ export class Past {
   ofPresent<T>(database: string, open: (moment: MomentOfDatabase) => Batches<T>): Batches<T> {
     const enter = async (): Promise<Moment> => {
       const snapshot = this.#deps.rows.snapshot();
-      const moment = new Moment(this.#deps, snapshot.timestamp, snapshot);
+      const moment = new Moment(this.#deps, snapshot.timestamp, snapshot, this.#deps.leads.known);
       moment.enter(snapshot);
       moment.retire();
       return moment;
     };
     return new HeldBatches(enter, (moment) => open(moment.of(database))) as Batches<T>;
+  }
+
+  /**
+   * Returns the version that a read's `at` stands for. A date becomes the last version of its millisecond.
+   *
+   * @throws {KvsError} `MOMENT_AMBIGUOUS`; what `admitMoment` throws.
+   */
+  versionOf({ at, admitMoment }: RequestContext): Soon<Timestamp> {
+    const ofDate = (leads: Leads): Timestamp => versionOfDate(leads, timestampToMs(at!));
+    const isDate = at! % VERSIONS_PER_MS === DATE_TICK;
+    return andThen(isDate ? andThen(this.#deps.leads.current(), ofDate) : at!, (version) => {
+      admitMoment?.(version);
+      return version;
+    });
   }
 
   /**
@@ -127,7 +146,7 @@ export class Past {
     while (at > rows.publishedTs) {
       const nowMs = Math.max(clock.wallMs(), log.nowMs());
       const aheadMs = timestampToMs(at) - nowMs;
-      if (aheadMs > AHEAD_MS_MAX) throw inFuture(at, nowMs);
+      if (aheadMs > AHEAD_MS_MAX) throw inFuture(at, nowMs, this.#deps.leads.known);
       if (aheadMs + marginMs < 0) return;
       // The margin ends early when a later commit arrives.
       await sleep(clock, Math.min(aheadMs + marginMs + 1, LOOK_MS));
@@ -135,16 +154,18 @@ export class Past {
   }
 
   /** Holds a moment until `leave`. @throws {KvsError} as `execute`. */
-  async enter(at: Timestamp): Promise<Held & { of(database: string): MomentOfDatabase }> {
+  async enter(context: RequestContext): Promise<Held & { of(database: string): MomentOfDatabase }> {
     const { log, rows, isFollowing } = this.#deps;
+    const at = await this.versionOf(context);
     await this.untilPassed(at);
+    const leads = await this.#deps.leads.current();
     // A commit has its timestamp before it is durable. In a cluster, the server has waited for such commits.
     if (at > rows.publishedTs && !isFollowing) await log.sync();
     if (at >= rows.history!.oldestTs && (await this.#isOfLostCommit(at))) throw ofLostCommit(at);
     const snapshot = rows.snapshotAt!(at);
-    if (snapshot === undefined) throw tooOld(at, this.status!);
+    if (snapshot === undefined) throw tooOld(at, this.status!, leads);
     const known = this.#moments.find((each) => each.isOf(at, snapshot));
-    const moment = known ?? new Moment(this.#deps, at, snapshot);
+    const moment = known ?? new Moment(this.#deps, at, snapshot, leads);
     this.#moments = [...this.#moments.filter((each) => each !== known), moment];
     if (this.#moments.length > MOMENTS_MAX) this.#moments.shift()!.retire();
     moment.enter(snapshot);
@@ -158,7 +179,7 @@ export class Past {
 
   /**
    * Whether a version lies between the fork of a timeline and the commit that has begun it. These data have no commit of a
-   * caller there, so the version is that of one which a forced promotion or a restore has lost. A date arrives as the last
+   * caller there, so the version is that of one which a forced promotion or a restore has lost. A date has become the last
    * version of its millisecond, and names no commit.
    */
   async #isOfLostCommit(at: Timestamp): Promise<boolean> {
@@ -188,13 +209,14 @@ class Moment {
   #readCount = 0;
   #isRetired = false;
 
-  constructor(deps: PastDependencies, at: Timestamp, snapshot: Snapshot) {
+  constructor(deps: PastDependencies, at: Timestamp, snapshot: Snapshot, leads: Leads) {
     this.#at = at;
     this.#snapshot = snapshot;
     this.#rows = new RowStore({
       ...deps,
       rows: this.#sourceOver(deps.rows),
       log: { nowMs: () => timestampToMs(at), requireNew: () => undefined },
+      leadMs: leadAt(leads, at),
       valueSource: undefined,
     });
     this.#spaces = new SpaceList(this.#rows, true);
@@ -262,12 +284,13 @@ function historyOff(): Error {
   return protocolError("HISTORY_OFF", message);
 }
 
-function tooOld(at: Timestamp, { windowMs, oldestVersion, oldestMs }: HistoryStatus): Error {
+function tooOld(at: Timestamp, status: HistoryStatus, leads: Leads): Error {
+  const { windowMs, oldestVersion, oldestMs } = status;
   const oldest = `the oldest available time is ${isoOf(oldestMs)} (version ${oldestVersion})`;
   const cause =
     at > 0 && at < MILLISECONDS_MAX
       ? `version ${at} is older than the retained history (a number means a version; pass a Date for a time)`
-      : `${at === 0 ? "the requested time" : isoOf(timestampToMs(at))} is older than the retained history`;
+      : `${at === 0 ? "the requested time" : isoOf(dateOfVersion(leads, at))} is older than the retained history`;
   const details = { windowMs, oldestVersion, oldestMs };
   return protocolError("MOMENT_TOO_OLD", `${cause}; ${oldest}`, { details });
 }
@@ -279,7 +302,8 @@ function ofLostCommit(at: Timestamp): Error {
   return protocolError("HISTORY_LOST", message, { details: { mongoCode: 239 } });
 }
 
-function inFuture(at: Timestamp, nowMs: number): Error {
-  const message = `${isoOf(timestampToMs(at))} is in the future; the database's current time is ${isoOf(nowMs)}`;
+function inFuture(at: Timestamp, commitMs: number, leads: Leads): Error {
+  const nowMs = commitMs - leadAt(leads, at);
+  const message = `${isoOf(dateOfVersion(leads, at))} is in the future; the database's current time is ${isoOf(nowMs)}`;
   return protocolError("MOMENT_IN_FUTURE", message, { details: { nowMs: Math.floor(nowMs) } });
 }

@@ -26,7 +26,7 @@ import {
   type Evaluation,
   type VersionedValue,
   type WriteCall,
-  timestampToMs,
+  dateOfVersion,
 } from "@kvs/txn/internal";
 import { type Catalogs, describeIndexes } from "../indexes/catalog.ts";
 import { type Hold, collectionMoved } from "../indexes/named-writes.ts";
@@ -281,7 +281,9 @@ export class DocumentRows {
     const { id: _id, rest: data } = hasId
       ? await splitCheckedSoon(stored, this.rows.budget)
       : { id, rest: stored };
-    const head = { _id, _version, _timestamp: isoOf(timestampToMs(found.version)) };
+    const leads = this.rows.leads.current();
+    const dateMs = dateOfVersion(leads instanceof Promise ? await leads : leads, found.version);
+    const head = { _id, _version, _timestamp: isoOf(dateMs) };
     if (decodes !== true) return { data: objectWith(head, "data", data) };
     return { data, whole: { ...head, _id: toPlain(_id!), data: decodeDocument(data) } };
   }

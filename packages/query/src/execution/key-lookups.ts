@@ -65,7 +65,7 @@ export class KeyLookups implements Batches<RawEntry | undefined> {
     if (row === undefined) return undefined;
     const reading = view.read(row);
     if (reading instanceof Promise) view.readAhead(keysFrom(rows, index + 1));
-    const entry = this.#keyRows.visible(
+    const entry = this.#keyRows.entryOf(
       reading instanceof Promise ? await reading : reading,
       readMs,
     );

@@ -99,18 +99,18 @@ export class KeyRows {
     const found = this.#rows.read(row);
     if (found instanceof Promise) return this.#whenRead(found);
     if (this.#rows.type === "store") this.#spareRow = row;
-    return this.visible(found);
+    return this.entryOf(found);
   }
 
   /** Kept out of `get`, where the closure would cost each call an allocation. */
   #whenRead(reading: Promise<VersionedValue | undefined>): Promise<RawEntry | undefined> {
     this.#spareRow = undefined; // the read still uses it
-    return reading.then((entry) => this.visible(entry));
+    return reading.then((entry) => this.entryOf(entry));
   }
 
   /** As `get`, but the transaction also locks the key. */
   async getForUpdate(key: Uint8Array, rows: TransactionRows): Promise<RawEntry | undefined> {
-    return this.visible(await rows.readForUpdate(rowKey(await this.#ensureSpace(), key)));
+    return this.entryOf(await rows.readForUpdate(rowKey(await this.#ensureSpace(), key)));
   }
 
   put(
@@ -238,6 +238,14 @@ export class KeyRows {
     });
   }
 
+  /** As `visible`, for a response: its `expiresAtMs` is a date, and not a commit time. */
+  entryOf(found: VersionedValue | undefined, readMs?: number): RawEntry | undefined {
+    const entry = this.visible(found, readMs);
+    if (!entry?.expiresAtMs) return entry;
+    const leadMs = this.#rows.leadMs();
+    return leadMs === 0 ? entry : { ...entry, expiresAtMs: Math.ceil(entry.expiresAtMs - leadMs) };
+  }
+
   /**
    * What a reader sees of a row: nothing, if it has expired.
    *
@@ -258,7 +266,7 @@ export class KeyRows {
   ): Promise<RawEntry | undefined> {
     const space = await looking;
     if (space === undefined) return undefined;
-    return this.visible(await this.#rows.read(rowKey(space, key)));
+    return this.entryOf(await this.#rows.read(rowKey(space, key)));
   }
 
   /** Writes once the space is found or made, and keeps the place of the write in the order of writes meanwhile. */

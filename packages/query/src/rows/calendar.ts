@@ -6,15 +6,10 @@
  * - Calendar time, `RowAccess.calendarMs`, follows the wall clock. Use it for whatever is compared
  *   with a user's date or stored as one.
  *
- * The *lead* is the first minus the second.
+ * The *lead* is the first minus the second. lead-table.ts has the leads of earlier commits.
  */
 import { type Clock, type Trace } from "@kvs/env";
-
-/**
- * A lead up to this counts as none. The clocks of a cluster differ slightly, and dates would
- * otherwise go back at each change of the leader.
- */
-export const CLOCK_TOLERANCE_MS = 3000;
+import { CLOCK_TOLERANCE_MS } from "@kvs/txn/internal";
 
 export class Calendar {
   /** How often the calendar was found to have gone back. */

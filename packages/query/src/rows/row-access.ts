@@ -28,6 +28,7 @@ import {
   type WriteCall,
   type Transaction,
 } from "@kvs/txn";
+import type { LeadTable } from "./lead-table.ts";
 import { type SlowQueryTable } from "./slow-query-table.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import type { Thresholds } from "./thresholds.ts";
@@ -59,6 +60,10 @@ interface CommonAccess {
   nowMs(): number;
   /** The time that is compared with users' dates, or stored as one. It can go back. */
   calendarMs(): number;
+  /** The commit time minus the calendar. */
+  leadMs(): number;
+  /** Gives versions their dates. */
+  readonly leads: LeadTable;
   /** The time of the moment that reads see, in milliseconds since 1970. What had expired by then is absent. */
   readMs(): number;
   /**

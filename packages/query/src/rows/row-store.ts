@@ -37,6 +37,7 @@ import type { Calendar } from "./calendar.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { ImplicitTransactions } from "./implicit-transactions.ts";
+import type { LeadTable } from "./lead-table.ts";
 import {
   type RowAccess,
   type RowView,
@@ -94,6 +95,11 @@ export interface RowStoreDependencies {
   readonly changes?: ChangeStage;
   /** Absent for a moment of the past, whose time stands still. */
   readonly calendar?: Calendar;
+  /** The lead of a moment of the past. */
+  readonly leadMs?: number;
+  readonly leads: LeadTable;
+  /** As `EngineDependencies.clockErrorMs`. */
+  readonly clockErrorMs?: (() => number) | undefined;
 }
 
 /**
@@ -107,6 +113,8 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly timeZones: TimeZones | undefined;
   readonly valueSource: ValueSource | undefined;
   readonly calendar: Calendar | undefined;
+  readonly leads: LeadTable;
+  readonly clockErrorMs: (() => number) | undefined;
   readonly uuids: UuidSource;
   /** What evaluation may take of one turn. */
   readonly budget: EngineTurns;
@@ -125,6 +133,7 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly #copies = new ByteSlabs();
   readonly #log: RowStoreDependencies["log"];
   readonly #changes: ChangeStage | undefined;
+  readonly #pastLeadMs: number;
   #openWalks = 0;
 
   constructor(deps: RowStoreDependencies) {
@@ -133,6 +142,9 @@ export class RowStore extends ManyFields implements StoreAccess {
     this.random = deps.valueSource?.random ?? deps.random;
     this.valueSource = deps.valueSource;
     this.calendar = deps.calendar;
+    this.#pastLeadMs = deps.leadMs ?? 0;
+    this.leads = deps.leads;
+    this.clockErrorMs = deps.clockErrorMs;
     this.timeZones = deps.timeZones;
     this.#sharedBudget = TurnBudget.of(deps.clock);
     this.budget = new EngineTurns(this.#sharedBudget, deps.shortcuts["short-document"]);
@@ -181,7 +193,11 @@ export class RowStore extends ManyFields implements StoreAccess {
   }
 
   calendarMs(): number {
-    return (this.calendar ?? this.#log).nowMs();
+    return this.calendar?.nowMs() ?? this.nowMs() - this.#pastLeadMs;
+  }
+
+  leadMs(): number {
+    return this.calendar?.leadMs() ?? this.#pastLeadMs;
   }
 
   readMs(): number {

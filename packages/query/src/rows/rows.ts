@@ -35,6 +35,7 @@ import {
  *   space 6     which tenant pays for an answer in space 3 or 4: see answer-owners.ts
  *   space 7     decisions of transactions across stores: see across-decisions.ts
  *   space 8     the bounds of each collection's document versions: see version-floors.ts
+ *   space 9     the leads of the commit time over the calendar: see lead-table.ts
  *   space 16…   one for the keys of each database, one for each collection, one for each index
  *
  *   a value     flags (1) [ expiresAtMs (8) if bit 0 ] document
@@ -54,6 +55,7 @@ export const SPACE_CHANGES = 5;
 export const SPACE_ANSWER_OWNERS = 6;
 export const SPACE_DECISIONS = 7;
 export const SPACE_VERSIONS = 8;
+export const SPACE_LEADS = 9;
 export const FIRST_SPACE = 16;
 export const SPACE_BYTES = 4;
 const EXPIRY_BYTES = 8;

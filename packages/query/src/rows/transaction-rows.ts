@@ -92,6 +92,14 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
     return this.#rows.calendarMs();
   }
 
+  leadMs(): number {
+    return this.#rows.leadMs();
+  }
+
+  get leads(): RowAccess["leads"] {
+    return this.#rows.leads;
+  }
+
   readMs(): number {
     return this.#isOfOneMoment ? (this.#readMs ??= this.#rows.nowMs()) : this.#rows.nowMs();
   }
@@ -293,6 +301,8 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
       publishedTs,
       nowMs: () => this.nowMs(),
       calendarMs: () => this.calendarMs(),
+      leadMs: () => this.leadMs(),
+      leads: this.leads,
       readMs: () => this.readMs(),
       begin: () => this.begin(),
       end: (call) => this.end(call),

@@ -94,14 +94,21 @@ export const MESSAGE_KINDS: Kinds = {
     number: 5,
     write: (writer, m) => {
       writeNumbers(writer, m.round, m.commitIndex, m.stableIndex);
-      if (m.format !== undefined) writer.varint(m.format);
+      if (m.format !== undefined || m.clock !== undefined) writer.varint(m.format ?? 1);
+      if (m.clock === undefined) return;
+      writer.varint(m.clock.askedMs);
+      writer.f64(m.clock.errorMs);
     },
     read: (fields, _bulk, envelope) => {
       const [round, commitIndex] = [fields.varint(), fields.varint()];
       const stableIndex = fields.varint();
       const positions = { round, commitIndex, stableIndex };
       const format = fields.remaining > 0 ? { format: fields.varint() } : {};
-      return { type: "heartbeat-request", ...envelope, ...positions, ...format };
+      const clock =
+        fields.remaining > 0
+          ? { clock: { askedMs: fields.varint(), errorMs: fields.f64() } }
+          : undefined;
+      return { type: "heartbeat-request", ...envelope, ...positions, ...format, ...clock };
     },
   },
   "heartbeat-response": {
@@ -111,7 +118,10 @@ export const MESSAGE_KINDS: Kinds = {
       if (m.newestFormat === undefined) return;
       writeNumbers(writer, m.newestFormat, m.format ?? 1);
       const isWithdrawn = m.isWithdrawn === true;
-      if (isWithdrawn || m.roomBytes !== undefined) writeFlags(writer, isWithdrawn);
+      const { clock } = m;
+      if (isWithdrawn || clock !== undefined || m.roomBytes !== undefined)
+        writeFlags(writer, isWithdrawn, clock !== undefined);
+      if (clock !== undefined) writeNumbers(writer, clock.askedMs, clock.wallMs);
       if (m.roomBytes !== undefined) writer.varint(m.roomBytes);
     },
     read: (fields, _bulk, envelope) => {
@@ -119,8 +129,12 @@ export const MESSAGE_KINDS: Kinds = {
       const patienceTicks = fields.remaining > 0 ? fields.varint() : 0; // older programs promise nothing
       const hasFormats = fields.remaining > 0;
       const formats = hasFormats ? { newestFormat: fields.varint(), format: fields.varint() } : {};
-      const flags =
-        fields.remaining > 0 && (fields.u8() & 1) === 1 ? { isWithdrawn: true } : undefined;
+      const bits = fields.remaining > 0 ? readFlags(fields) : 0;
+      const flags = (bits & 1) === 0 ? undefined : { isWithdrawn: true };
+      const clock =
+        (bits & 2) === 0
+          ? undefined
+          : { clock: { askedMs: fields.varint(), wallMs: fields.varint() } };
       const room = fields.remaining > 0 ? { roomBytes: fields.varint() } : undefined;
       return {
         type: "heartbeat-response",
@@ -129,6 +143,7 @@ export const MESSAGE_KINDS: Kinds = {
         patienceTicks,
         ...formats,
         ...flags,
+        ...clock,
         ...room,
       };
     },

@@ -89,6 +89,11 @@ export interface HeartbeatRequest extends Envelope {
   readonly stableIndex: LogIndex;
   /** The format version of the leader's data, to which followers upgrade theirs. Default: 1. */
   readonly format?: number;
+  /**
+   * Asks for the follower's wall clock, and tells it how far that clock was found to be ahead.
+   * Raft itself ignores this field.
+   */
+  readonly clock?: { readonly askedMs: number; readonly errorMs: number };
 }
 
 export interface HeartbeatResponse extends Envelope {
@@ -113,6 +118,8 @@ export interface HeartbeatResponse extends Envelope {
    * sent only together with `format` and `newestFormat`.
    */
   readonly roomBytes?: number;
+  /** The response to the request's `clock`. Send it only then, because release 0.3.0 misreads it. */
+  readonly clock?: { readonly askedMs: number; readonly wallMs: number };
 }
 
 /**

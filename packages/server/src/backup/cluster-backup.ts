@@ -31,7 +31,7 @@ import {
   type TakenBackup,
   notLeader,
 } from "@kvs/protocol/internal";
-import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine/internal";
+import { type DatabaseEngine, DeletionNames, readLeads } from "@kvs/query/engine/internal";
 import { type LogIndex, type Term } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { timelinesIn } from "../follow/archive-source.ts";
@@ -141,7 +141,8 @@ class ClusterBackup implements NodeBackup {
   async overview(): Promise<Omit<BackupOverview, "node">> {
     const { target, keyProvider } = this.#options;
     const writer = this.#leading?.writer;
-    const listed = writer && (await this.#window.read(() => writer.status()));
+    const leads = this.#deps.replica.engine.leads.known;
+    const listed = writer && (await this.#window.read(() => writer.status(), leads));
     const { state, lagMs, lastProofMs, error } = this.status();
     return {
       state,
@@ -295,6 +296,7 @@ class TermSource {
       isFrozen: () => fence.awaitsPromotion,
       describe: (batch) => names.describe(batch),
       skipToNewest: () => names.reload(),
+      leads: () => readLeads(store),
       readState: () => this.#readState(),
       updateState: (change) => this.#updateState(change),
     };

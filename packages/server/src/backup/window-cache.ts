@@ -19,7 +19,7 @@ import {
   withoutCode,
 } from "@kvs/env/internal";
 import { type BackupOverview } from "@kvs/protocol";
-import { timestampToMs } from "@kvs/txn/internal";
+import { type Leads, dateOfVersion } from "@kvs/txn/internal";
 
 const FRESH_MS = 300_000;
 const PROOFS_FRESH_MS = 15_000;
@@ -47,7 +47,7 @@ export class WindowCache {
     this.#source = { target, keyProvider, signal: this.#closing.signal };
   }
 
-  async read(status: () => BackupStatus): Promise<Listed> {
+  async read(status: () => BackupStatus, leads: Leads): Promise<Listed> {
     const { clock } = this.#environment;
     const { timeline, lastFullBackupMs } = status();
     const wanted = `${timeline} ${lastFullBackupMs}`;
@@ -63,7 +63,7 @@ export class WindowCache {
       const waited = new Promise<void>((resolve) => (timer = clock.schedule(WAIT_MS, resolve)));
       await Promise.race([listing, waited]).finally(() => timer?.cancel());
     }
-    return extended(this.#listed, status());
+    return extended(this.#listed, status(), leads);
   }
 
   async close(): Promise<void> {
@@ -109,12 +109,13 @@ export class WindowCache {
   }
 }
 
-function extended(listed: Listed, { timeline, archivedVersion }: BackupStatus): Listed {
+function extended(listed: Listed, status: BackupStatus, leads: Leads): Listed {
+  const { timeline, archivedVersion } = status;
   const { window } = listed;
   const newest = window?.ranges.at(-1);
   const isGrowing = newest?.isNewest === true && newest.timeline === timeline;
   if (!isGrowing || archivedVersion === undefined) return listed;
-  const toMs = Math.max(newest.toMs, timestampToMs(archivedVersion));
+  const toMs = Math.max(newest.toMs, dateOfVersion(leads, archivedVersion));
   const ranges = [...window!.ranges.slice(0, -1), { ...newest, toMs }];
   return { ...listed, window: { ...window!, ranges } };
 }

@@ -315,6 +315,11 @@ export const METRICS = {
       manual: "../consistency.md#clocks",
     },
     {
+      names: ["kvs_clock_error_seconds"],
+      help: "How far the system clock is ahead of the other members' clocks.",
+      manual: "../consistency.md#clocks",
+    },
+    {
       names: [
         "process_cpu_seconds_total",
         "process_cpu_user_seconds_total",

@@ -10,7 +10,7 @@ import {
 } from "@kvs/env/internal";
 import { type LeaderHint, protocolError } from "@kvs/protocol/internal";
 import { type DatabaseEngine, removeStandaloneNote } from "@kvs/query/engine/internal";
-import { type Store, type StoreOptions, type Timestamp, timestampToMs } from "@kvs/txn/internal";
+import { type Store, type StoreOptions, type Timestamp, dateOfVersion } from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { NodeFile } from "../replication/membership/node-file.ts";
@@ -188,7 +188,7 @@ export class StreamFollower {
 
   /** The last time of the wall clock at which the data are known to have been current. */
   get currentAtMs(): number {
-    return Math.max(this.watch.confirmed?.wallMs ?? 0, timestampToMs(this.version));
+    return Math.max(this.watch.confirmed?.wallMs ?? 0, this.#newestCommitMs);
   }
 
   /**
@@ -207,7 +207,11 @@ export class StreamFollower {
     const sources = this.#sources;
     const followsTarget =
       sources.length > 0 && sources.every((source) => source.confirm === undefined);
-    return followsTarget ? clock.wallMs() - timestampToMs(this.version) : Infinity;
+    return followsTarget ? clock.wallMs() - this.#newestCommitMs : Infinity;
+  }
+
+  get #newestCommitMs(): number {
+    return dateOfVersion(this.#data.engine.leads.known, this.version);
   }
 
   status(): FollowerStatus {

@@ -22,6 +22,7 @@ import {
   type NodeId,
   type PeerCompression,
   type RaftNode,
+  type RaftTransport,
   type RaftSettings,
 } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
@@ -56,6 +57,7 @@ import { Roster } from "../replication/membership/roster.ts";
 import { SessionFile } from "../replication/sessions/session-table.ts";
 import { StoreMachine } from "../replication/store-machine.ts";
 import { Timelines } from "../replication/timelines.ts";
+import { PeerClocks } from "../replication/peer-clocks.ts";
 import { raftSettingsAt, transportOptionsAt } from "../replication/membership/wide-area.ts";
 import type { PrimaryParts } from "../standby/primary-site.ts";
 import { type SiteControl } from "../standby/site-control.ts";
@@ -135,6 +137,7 @@ export interface NodeDependencies {
   readonly compactor: NodeCompactor;
   readonly raft: MultiRaft;
   readonly transport: NetworkTransport;
+  readonly clocks: PeerClocks;
   readonly node: RaftNode;
   readonly monitor: TimingMonitor;
   readonly replica: ReplicaAccess;
@@ -188,14 +191,14 @@ export async function openParts(
   const greeted: MemberService["greeted"] = (from, address) => members?.greeted(from, address);
   let replica: ReplicaAccess | undefined;
   const peers = { file, roster, greeted, tls, compression: compressionOf(options, () => replica) };
-  const { transport, gate } = makeTransport(environment, peers, options);
+  const { transport, gate, clocks, forRaft } = makeTransport(environment, peers, options);
   let monitor: TimingMonitor | undefined;
   const onRole = (): void => tellRole(monitor, replica);
   const handOver = (among: readonly NodeId[]) => members?.handOver(among);
   const later = { store: () => state.store, node: () => node, handOver };
   const diskSpace = await DiskSpace.open({ environment, path, log, roster, ...later });
   const entries = entryLimits(environment.memory, diskSpace);
-  const raft = new MultiRaft(environment, { self, transport: gate, onRole, ...entries });
+  const raft = new MultiRaft(environment, { self, transport: forRaft, onRole, ...entries });
   opened.push(raft);
   let backups: BackupParts | undefined;
   let hold: StreamHold | undefined;
@@ -210,7 +213,7 @@ export async function openParts(
   const histories = openHistory({ environment, file, state }, accounts, options);
   const own = { environment, node, machine, state, roster, ...histories, log, groupLog };
   hold = openHold({ ...own, diskSpace, holdBytes: options.followerHoldBytes }, rows);
-  const deps = { ...own, hold };
+  const deps = { ...own, hold, clocks };
   const compact = (): Promise<CompactionResult> => compactor.compact();
   replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact, acrossPeers });
   accounts.attachReplica(replica);
@@ -323,7 +326,10 @@ function makeTransport(
     readonly compression: PeerCompression | undefined;
   },
   { timing }: ReplicatedNodeOptions,
-): { readonly transport: NetworkTransport; readonly gate: PeerGate } {
+): Pick<NodeDependencies, "transport" | "clocks"> & {
+  readonly gate: PeerGate;
+  readonly forRaft: RaftTransport;
+} {
   const { self, clusterId: cluster } = roster;
   const transport = new NetworkTransport(environment, {
     self,
@@ -336,7 +342,9 @@ function makeTransport(
     ...transportOptionsAt(roster.location, timing),
     ...(tls && { isPeer: (id, connection) => tls.isMember(connection, roster.peer(id)?.name) }),
   });
-  return { transport, gate: new PeerGate(transport, !file.isFounding) };
+  const gate = new PeerGate(transport, !file.isFounding);
+  const clocks = new PeerClocks(environment.clock);
+  return { transport, gate, clocks, forRaft: clocks.attach(gate) };
 }
 
 function compressionOf(

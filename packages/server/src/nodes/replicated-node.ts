@@ -255,6 +255,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return this.#deps.replica.engine.clockLeadMs();
   }
 
+  clockErrorMs(): number {
+    return this.#deps.clocks.errorMs();
+  }
+
   pendingDocuments(): number {
     return this.#deps.replica.engine.pendingDocuments();
   }

@@ -107,6 +107,10 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     return this.#hybridClock.nowMs();
   }
 
+  versionMs(): number {
+    return this.#hybridClock.versionMs();
+  }
+
   /** The commit may also fail as `AdmissionQueue.enqueue` and `WriteClaims.claim` describe. */
   append(commit: Commit): void {
     if (this.admission.admitsNow(commit.batch)) this.admission.admit(commit);

@@ -12,9 +12,10 @@ import {
   notLeader,
 } from "@kvs/protocol/internal";
 import { type RaftNode, readByLease } from "@kvs/raft";
-import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
+import { type Timestamp, dateOfVersion } from "@kvs/txn/internal";
 import { type DiskSpace } from "./disk-space.ts";
 import { type Fence, fencedError } from "./fence.ts";
+import { type PeerClocks } from "./peer-clocks.ts";
 import { type PeerGate } from "./membership/founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
 import { Leadership } from "./leadership.ts";
@@ -63,6 +64,7 @@ export interface ReplicaAccessDependencies {
   /** Compacts the node's files, not only those of its store. */
   readonly compact: NonNullable<EngineDependencies["compact"]>;
   readonly acrossPeers?: EngineDependencies["acrossPeers"];
+  readonly clocks: Pick<PeerClocks, "errorMs">;
   /** Opens once the node is a member. Until then its empty store says nothing about the cluster. */
   readonly gate: Pick<PeerGate, "isOpen">;
 }
@@ -115,6 +117,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
           unloggedDatabase: CLUSTER_DATABASE,
           timeline: timelines.forEngine(() => this.leadership.engine),
           acrossPeers: deps.acrossPeers,
+          clockErrorMs: () => deps.clocks.errorMs(),
         };
       },
       prepare: (engine) => timelines.commitRecorded(engine),
@@ -162,7 +165,8 @@ export class ReplicaAccess implements LocalReplica, Replica {
    */
   get currentAtMs(): number {
     if (this.#isAlone) return this.#deps.environment.clock.wallMs();
-    return this.hasCaughtUp ? this.#confirmed.wallMs : timestampToMs(this.version);
+    if (this.hasCaughtUp) return this.#confirmed.wallMs;
+    return dateOfVersion(this.engine.leads.known, this.version);
   }
 
   get history(): LocalReplica["history"] {

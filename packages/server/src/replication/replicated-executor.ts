@@ -134,8 +134,8 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   #executeAt(request: DataRequest, context: RequestContext): unknown {
     const freshness = freshnessOf(context.consistency);
     const read = async (): Promise<unknown> => {
-      await untilCaughtUpTo(this.#replica, context.at!).catch(this.#rethrow);
-      return this.#executeAfterAcks(request, context);
+      const at = await untilCaughtUpTo(this.#replica, context).catch(this.#rethrow);
+      return this.#executeAfterAcks(request, { ...context, at });
     };
     if (REQUEST_FORMATS[request.type].answer.type !== "batches") return read();
     return new ReplicatedBatches(this.#replica, freshness, read as () => Promise<Batches<unknown>>);
@@ -347,9 +347,11 @@ function idOf(document: object | Encoded): DocumentValue {
  * Waits until this node has all commits up to `at`. Commits are applied in timestamp order, so a
  * node with a later commit is ready. Any other asks the leader, whatever staleness the read allows.
  *
- * @throws {KvsError} `HISTORY_OFF`, `MOMENT_IN_FUTURE`; as `Replica.confirm`.
+ * @returns The version that `at` stands for.
+ * @throws {KvsError} as `Past.versionOf`, `Past.untilPassed` and `Replica.confirm`.
  */
-async function untilCaughtUpTo(replica: Replica, at: Timestamp): Promise<void> {
+async function untilCaughtUpTo(replica: Replica, context: RequestContext): Promise<Timestamp> {
+  const at = await replica.engine.past.versionOf(context);
   const { leadership } = replica;
   const { engine } = leadership;
   await replica.engine.past.untilPassed(at, engine === undefined ? UNDECIDED_MS : 0);
@@ -362,4 +364,5 @@ async function untilCaughtUpTo(replica: Replica, at: Timestamp): Promise<void> {
     }
   }
   await replica.confirm({ maxStalenessMs: Infinity, minVersion: at });
+  return at;
 }

@@ -43,7 +43,7 @@ export function servicesOf({
     standbyService(role),
     verifyService(role, verify),
     indexService(accounts),
-    clockService(clock, databases),
+    clockService(clock, databases, trace),
     queueMetricsService(clock, accounts),
   ];
 }

@@ -7,7 +7,7 @@ import {
   isKvsError,
   sleep,
 } from "@kvs/env";
-import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
+import { type Timestamp, dateOfVersion } from "@kvs/txn/internal";
 import { type PeerState } from "../calls/site-messages.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { FENCE_KEY, fenceIn } from "../replication/fence.ts";
@@ -102,7 +102,8 @@ async function catchUp(order: FenceOrder, other: OtherSiteClient): Promise<strin
   const primary = await other.state(order.environment).catch(causeOf);
   if (typeof primary === "string") return `it is unreachable: ${primary}`;
   if (primary.role === "standby") return `${other.name} is also a standby`;
-  const mayLose = timestampToMs(primary.version) <= order.mayLoseUpToMs;
+  const mayLose =
+    dateOfVersion(order.follower.engine.leads.known, primary.version) <= order.mayLoseUpToMs;
   if (!(await applies(order, primary.version))) {
     const cannotFollow = whyNotFollowing(order);
     if (cannotFollow !== undefined) return cannotFollow;
@@ -194,7 +195,8 @@ function wouldLose({ environment, follower }: FenceOrder, obstacle: string): Kvs
   const { timestamp } = follower.position;
   if (timestamp === 0)
     return refused("the standby has no data yet; wait for its initial copy to finish");
-  const seconds = Math.max(0, environment.clock.wallMs() - timestampToMs(timestamp)) / 1000;
+  const dateMs = dateOfVersion(follower.engine.leads.known, timestamp);
+  const seconds = Math.max(0, environment.clock.wallMs() - dateMs) / 1000;
   return refused(
     `the primary cannot be fenced, because ${obstacle}. The standby's newest commit is version ${timestamp}, ` +
       `${seconds.toFixed(1)} s old. --force promotes it without the primary's later writes; stop the primary first if you can`,

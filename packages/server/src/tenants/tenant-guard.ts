@@ -101,11 +101,15 @@ export class TenantGuard implements DatabaseExecutor {
 
   readonly #noteWrite = (): void => this.#deps.survey.noteWrite(this.#deps.tenant.name);
 
-  #pass(executor: Executor, request: DataRequest, context: RequestContext): unknown {
+  readonly #admitMoment = (version: number): void => {
     const { tenant } = this.#deps;
+    if (version <= tenant.afterVersion) throw beforeTenant(tenant);
+  };
+
+  #pass(executor: Executor, request: DataRequest, given: RequestContext): unknown {
+    const context = given.at === undefined ? given : { ...given, admitMoment: this.#admitMoment };
     this.#beginTurn(context);
     const { kind, isOneValue, answer: format } = REQUEST_FORMATS[request.type];
-    if (context.at !== undefined && context.at <= tenant.afterVersion) throw beforeTenant(tenant);
     if (CONCERNS_STORE.has(request.type)) return this.#narrowed(executor, request, context);
     const isWrite = kind.isWrite || request.type === "awaitIndex";
     if (isWrite) this.#requireStorage(request, context);

@@ -1,4 +1,4 @@
-import { type Clock } from "@kvs/env";
+import { type Clock, noTrace } from "@kvs/env/internal";
 import { type DatabaseProvider } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { clockService } from "../../src/observe/clock-health.ts";
@@ -8,7 +8,8 @@ const HOUR_MS = 3_600_000;
 test("a lead is a warning for an hour, and is shown for as long as it lasts", () => {
   const state = { nowMs: 0, leadMs: 0 };
   const clock = { monotonicMs: () => state.nowMs } as Clock;
-  const service = clockService(clock, { clockLeadMs: () => state.leadMs } as DatabaseProvider);
+  const databases = { clockLeadMs: () => state.leadMs } as DatabaseProvider;
+  const service = clockService(clock, databases, noTrace);
   const checkAt = (nowMs: number, leadMs: number): unknown => {
     Object.assign(state, { nowMs, leadMs });
     return service.health()?.check;

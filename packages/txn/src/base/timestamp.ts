@@ -1,3 +1,4 @@
+import { DATE_TICK } from "@kvs/codec/internal";
 import { type Clock, assert } from "@kvs/env/internal";
 
 /**
@@ -30,7 +31,7 @@ const SLEEP_MS_MAX: number = 31 * 86_400_000;
  * How fast time goes on where the wall clock is behind: a little slower than the monotonic clock, so that
  * two oscillators that differ, or a lead that a wrong clock has left, do not last for ever.
  */
-const PACE = 0.9999;
+export const PACE = 0.9999;
 /** Batches of a log that are older than this are either late, or made by a clock that stands still. */
 const STANDSTILL_MS = 10_000;
 
@@ -56,6 +57,8 @@ export interface TimestampSource {
   witness(timestamp: Timestamp): void;
   /** Milliseconds since 1970 by which values expire. It does not stand still where the wall clock went back. */
   nowMs(): number;
+  /** The time in the next timestamp. It is below `nowMs` after a leap that was ignored. Default: `nowMs`. */
+  versionMs?(): number;
 }
 
 /** A time that was known once, and what has passed since. */
@@ -164,7 +167,8 @@ export class HybridClock implements TimestampSource {
 
   /** Returns a timestamp that is greater than all earlier ones. */
   next(): Timestamp {
-    this.#last = Math.max(this.#last + 1, timestampFromMs(this.#runningMs()));
+    this.#last = Math.max(this.#last + 1, timestampFromMs(this.versionMs()));
+    if (this.#last % TICKS_PER_MS === DATE_TICK) this.#last++;
     assert(this.#last <= TIMESTAMP_MAX, "timestamps last until the year 2094");
     return this.#last;
   }
@@ -179,10 +183,11 @@ export class HybridClock implements TimestampSource {
    * does when a machine wakes from sleep, the result jumps just as far.
    */
   nowMs(): number {
-    return Math.max(this.#clock.wallMs(), this.#runningMs());
+    return Math.max(this.#clock.wallMs(), this.versionMs());
   }
 
-  #runningMs(): number {
+  /** Returns the time in the next timestamp, in milliseconds since 1970. */
+  versionMs(): number {
     const monotonicMs = this.#clock.monotonicMs();
     const believedMs = this.#believedMs(monotonicMs);
     const runningMs = this.#pace.at(monotonicMs);
@@ -195,7 +200,9 @@ export class HybridClock implements TimestampSource {
     const wallMs = this.#clock.wallMs();
     const expectedMs = this.#wallMs + (monotonicMs - this.#monotonicMs);
     const leapMs = wallMs - expectedMs;
-    if (leapMs > this.#forwardMsMax || leapMs < -WALL_LEAP_MS_MAX) return expectedMs;
+    if (leapMs > this.#forwardMsMax) return expectedMs;
+    // The reading is not remembered, so that its correction is no leap.
+    if (leapMs < -WALL_LEAP_MS_MAX) return wallMs;
     this.#wallMs = wallMs;
     this.#monotonicMs = monotonicMs;
     return wallMs;

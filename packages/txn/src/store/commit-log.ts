@@ -43,6 +43,8 @@ interface AnyCommitLog {
   passOver?(number: WriteNumber, lockKeys: readonly string[], isRefused: boolean): void;
   /** Returns the time that is used to expire values, in milliseconds since 1970. */
   nowMs(): number;
+  /** Returns the time in the version that a commit would get now. Default: `nowMs`. */
+  versionMs?(): number;
 }
 
 /**

@@ -75,6 +75,7 @@ export class Store implements AsyncDisposable {
     sync: () => this.sync(),
     requireNew: () => undefined, // only the clients of a server number their writes
     nowMs: () => this.nowMs(),
+    versionMs: () => this.#deps.time.versionMs?.() ?? this.nowMs(),
   };
   readonly #deps: StoreDependencies;
   readonly #reads: StoreDependencies["reads"];

@@ -1,3 +1,4 @@
+import { DATE_TICK } from "@kvs/codec/internal";
 import { type Clock } from "@kvs/env";
 import { expect, test } from "vitest";
 
@@ -175,4 +176,24 @@ test("the timestamps end, and nobody gets one beyond", () => {
   const time = new HybridClock(new ToldClock(), TIMESTAMP_MAX - 1);
   expect(time.next()).toBe(TIMESTAMP_MAX);
   expect(() => time.next()).toThrow("2094");
+});
+
+test("no timestamp has the counter that marks a date", () => {
+  const hybrid = new HybridClock(new ToldClock(), 0);
+
+  const counters = Array.from({ length: TICKS_PER_MS - 1 }, () => hybrid.next() % TICKS_PER_MS);
+
+  expect(counters).not.toContain(DATE_TICK);
+  expect(new Set(counters).size).toBe(TICKS_PER_MS - 1);
+});
+
+test.each([HOUR_MS, 100 * HOUR_MS])("a lead of %i ms shrinks by 0.01 % of the time", (leadMs) => {
+  const clock = new ToldClock();
+  const hybrid = new HybridClock(clock, 0);
+  hybrid.next();
+
+  clock.wall -= leadMs;
+  clock.pass(1_000_000);
+
+  expect(hybrid.versionMs() - clock.wall).toBe(leadMs - 100);
 });

@@ -37,9 +37,10 @@ export class ExpirySchedule {
     this.#ticks = new BackgroundTask(rows.clock, async () => this.#tick());
   }
 
-  /** The time by which documents expire. */
+  /** The time by which documents expire. It is never ahead of the cluster's other clocks. */
   nowMs(): number {
-    return this.#rows.valueSource?.nowMs() ?? this.#rows.calendarMs();
+    const aheadMs = Math.max(0, this.#rows.clockErrorMs?.() ?? 0);
+    return this.#rows.valueSource?.nowMs() ?? this.#rows.calendarMs() - aheadMs;
   }
 
   /**

@@ -24,7 +24,7 @@ import {
   notUnderRules,
   protocolError,
 } from "@kvs/protocol/internal";
-import { timestampToMs } from "@kvs/txn/internal";
+import { dateOfVersion } from "@kvs/txn/internal";
 import { decodeAggregation, contextOf } from "../../execution/aggregate/aggregate.ts";
 import { type PipelineRun, resultTooLarge } from "../../execution/aggregate/pipeline-run.ts";
 import { checkStageName, compilePipeline } from "../../execution/aggregate/pipeline.ts";
@@ -106,7 +106,7 @@ export async function encoderOf(
     scope,
     pass,
     { ...query.stream, fromVersion, splitsEvents },
-    { documentsOf, turns: run },
+    { documentsOf, turns: run, leads: documentsOf(run.database).rows.leads },
   );
 }
 
@@ -262,6 +262,7 @@ class KeyEventEncoder extends EventEncoder {
 interface StreamDependencies {
   readonly documentsOf: (database: string) => DocumentRows;
   readonly turns: Turns;
+  readonly leads: DocumentRows["rows"]["leads"];
 }
 
 /** The options of a stream, and whether its pipeline ends with `$changeStreamSplitLargeEvent`. */
@@ -372,7 +373,7 @@ class StreamEventEncoder extends EventEncoder {
       _id: id,
       operationType: encodeDocument(type),
       clusterTime: encodeDocument(clusterTimeOfVersion(version)),
-      wallTime: encodeDocument(toDate(timestampToMs(version))),
+      wallTime: encodeDocument(toDate(dateOfVersion(await this.#deps.leads.current(), version))),
       ...members,
     };
     const value = await this.pass(joinMembers(Object.entries(event)));

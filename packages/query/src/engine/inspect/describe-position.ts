@@ -29,6 +29,7 @@ import {
   SPACE_CHANGES,
   SPACE_DECISIONS,
   SPACE_EXPIRY,
+  SPACE_LEADS,
   SPACE_LIST,
   SPACE_SESSIONS,
   SPACE_VERSIONS,
@@ -49,6 +50,7 @@ const INTERNAL_SPACES: ReadonlyMap<number, string> = new Map([
   [SPACE_ANSWER_OWNERS, "the owners of stored write results"],
   [SPACE_DECISIONS, "the commit decisions of transactions across stores"],
   [SPACE_VERSIONS, "the bounds of document versions"],
+  [SPACE_LEADS, "the dates of versions"],
 ]);
 
 /** A store as of one moment. */

@@ -6,11 +6,10 @@
  * far in the future.
  */
 import { compareBytes, isDate, toDate } from "@kvs/codec/internal";
-import { type Evaluation, UNORDERED, timestampToMs } from "@kvs/txn/internal";
+import { type Evaluation, UNORDERED, CLOCK_TOLERANCE_MS, timestampToMs } from "@kvs/txn/internal";
 import type { DocumentRows } from "../../execution/document-rows.ts";
 import { mutationsFor } from "../../execution/mutations-for.ts";
 import { rowKeyOfEntry } from "../../indexes/index-rows.ts";
-import { CLOCK_TOLERANCE_MS } from "../../rows/calendar.ts";
 import type { RowStore } from "../../rows/row-store.ts";
 import { waitingAfter } from "./due-jobs.ts";
 import { type JobMembers, encodeJob, putAt, readJob } from "./job-rows.ts";

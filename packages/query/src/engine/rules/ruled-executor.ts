@@ -57,7 +57,7 @@ export class RuledExecutor {
     const { database, rows } = this.#deps;
     requireRead(request);
     const enter = async (closed?: CancelSignal): Promise<Held & RowExecutorDependencies> => {
-      const moment = await past.enter(context.at!); // it may wait, so the rules come after it
+      const moment = await past.enter(context); // it may wait, so the rules come after it
       let view: RowView | undefined;
       try {
         const then = moment.of(database);
