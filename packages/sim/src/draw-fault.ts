@@ -72,7 +72,8 @@ function drawClockFault(random: Random, kind: ClockFaultKind, hosts: readonly st
   switch (kind) {
     case "clock.jump": {
       const sign = random.chance(0.5) ? 1 : -1;
-      return { kind, host, byMs: sign * Math.round(between(random, 1, 3_600_000)) };
+      const jump = { kind, host, byMs: sign * Math.round(between(random, 1, 3_600_000)) };
+      return random.chance(0.25) ? jump : { ...jump, forMs: between(random, 10, 3000) };
     }
     case "clock.drift":
       return { kind, host, driftPpm: random.below(100_001) - 50_000 };

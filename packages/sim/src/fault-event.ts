@@ -24,7 +24,13 @@ export type Fault =
       readonly forMs: number;
       readonly first: "timers" | "input";
     }
-  | { readonly kind: "clock.jump"; readonly host: string; readonly byMs: number }
+  | {
+      readonly kind: "clock.jump";
+      readonly host: string;
+      readonly byMs: number;
+      /** The clock jumps back after this time, which counts as `clock.correction`. Default: never. */
+      readonly forMs?: number;
+    }
   | { readonly kind: "clock.drift"; readonly host: string; readonly driftPpm: number }
   | {
       readonly kind: "clock.late-timers";
@@ -184,6 +190,11 @@ function applyToClock(simulation: Simulation, fault: FaultOf<"clock">): void {
   const host = simulation.host(fault.host);
   if (fault.kind === "clock.jump") {
     host.clock.jump(fault.byMs);
+    if (fault.forMs === undefined) return;
+    later(simulation, fault.forMs, () => {
+      host.clock.jump(-fault.byMs);
+      simulation.countFault("clock.correction");
+    });
     return;
   }
   if (fault.kind === "clock.drift") {

@@ -13,6 +13,8 @@ const CLOCK_DRIFT_PPM_MAX = 50_000;
  * speed changed. Wall time is the oscillator plus an offset, which may jump.
  */
 export class HostClock {
+  /** How often the wall time was set. */
+  jumps = 0;
   #driftPpm: number;
   #anchorTrueMicros = 0;
   #anchorLocalMicros: number;
@@ -47,6 +49,7 @@ export class HostClock {
 
   /** Moves wall time only. */
   jump(byMs: number): void {
+    this.jumps++;
     this.#wallOffsetMs += Math.round(byMs);
   }
 
@@ -65,6 +68,7 @@ export class HostClock {
   resume(trueMicros: number): void {
     const stoppedAt = this.#stoppedAtMicros;
     if (stoppedAt === undefined) return;
+    this.jumps++;
     this.#stoppedAtMicros = undefined;
     this.#wallOffsetMs += Math.round((this.localMicros(trueMicros) - stoppedAt) / 1000);
     this.#anchorLocalMicros = stoppedAt;

@@ -48,7 +48,7 @@ const DISK_KINDS: Readonly<Record<DiskFaultKind, "storage" | "sim">> = {
 };
 
 /** Effects that no plan names, because they follow from other faults. */
-const CONSEQUENCES = ["clock.late-timer", "network.give-up"];
+const CONSEQUENCES = ["clock.correction", "clock.late-timer", "network.give-up"];
 
 const CLUSTER_KINDS = allowedKinds({});
 const STORAGE_KINDS = CLUSTER_KINDS.filter((kind) => storageScenario.faultKinds.includes(kind));

@@ -52,6 +52,7 @@ async function violationsOf(body: (turn: Turn) => Promise<void>): Promise<string
       recent: [],
       isCalm: true,
       hasBeenFull: () => false,
+      mayHaveLead: () => false,
       keepsFewChanges: false,
     });
     await setUp(turn);

@@ -135,7 +135,15 @@ export class Load implements AsyncDisposable {
     this.#groups.push({
       name: "steps of the model",
       clients: this.#clientsOf({ database: own!, openOther, history, isTenant: true }),
-      workloads: [new Model({ focus: "model", seed, isEmbedded: false, hasBeenFull })],
+      workloads: [
+        new Model({
+          focus: "model",
+          seed,
+          isEmbedded: false,
+          hasBeenFull,
+          mayHaveLead: () => true,
+        }),
+      ],
     });
   }
 

@@ -24,12 +24,13 @@ export function runModelCluster(
   overrides: ClusterOverrides = {},
 ): Promise<SeedResult> {
   const knobs = { focus, hasIndexes: true, residents: 1, thinkMs: 40, hasHotKeys: false };
+  const hasTrueDates = focus === "past";
   const roomy = {
     uncommittedMaxBytes: undefined,
     requestBytes: undefined,
     ...(focus === "past" && { diskBytes: undefined }),
   };
-  return new ClusterRun(seed, options, { ...knobs, ...roomy, ...overrides }).run();
+  return new ClusterRun(seed, options, { ...knobs, hasTrueDates, ...roomy, ...overrides }).run();
 }
 
 /** The scenario `cluster` runs the workloads of `documents` on servers. Live queries also run on read replicas in regions. */

@@ -56,6 +56,8 @@ export interface ClusterKnobs {
   readonly hasHotTransactions?: boolean;
   /** Whether clients also write over HTTP, through any node, and the run has `NodeResets`. */
   readonly hasHttpWrites?: boolean;
+  /** Whether clients compare the dates that they get with the true time. */
+  readonly hasTrueDates?: boolean;
   /** Whether scheduled verifications run during the faults. */
   readonly verifies?: boolean;
   /** Whether the run has a phase of `Stress`. */

@@ -16,6 +16,7 @@ import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace, hasBeenFull } from "../disk-space.ts";
 import { createModelWorkloads } from "../model/model.ts";
 import { slowDownReads } from "../slow-reads.ts";
+import { TrueTime } from "../true-time.ts";
 import { ChainBreaker } from "./chain-breaker.ts";
 import { connect, openerOfOther } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
@@ -41,6 +42,7 @@ import { HotKeys } from "./workloads/hot-keys.ts";
 import { HotTransactions } from "./workloads/hot-transactions.ts";
 import { HttpWrites } from "./workloads/http-writes.ts";
 import { LongValues } from "./workloads/long-values.ts";
+import { TrueDates } from "./workloads/true-dates.ts";
 import { createWorkloads } from "./workloads/workloads.ts";
 
 const WARM_UP_MS = 600;
@@ -78,7 +80,10 @@ export class ClusterRun {
     this.#random = createRandom(seed).split("cluster");
     const knobs = { ...drawClusterKnobs(this.#random.split("knobs")), ...overrides };
     const { diskBytes, requestBytes, hasIndexes } = knobs;
-    const workloads = workloadsOf(knobs, seed, () => hasBeenFull(this.simulation));
+    const isServer = (host: string): boolean => !knobs.clientHosts.includes(host);
+    const time = new TrueTime(() => this.simulation, knobs.plan, isServer);
+    const workloads = workloadsOf(knobs, seed, () => hasBeenFull(this.simulation), time);
+    if (knobs.hasTrueDates === true) workloads.push(new TrueDates(time));
     if (knobs.hasHttpWrites === true) workloads.push(new HttpWrites(() => this.#databaseUrls()));
     this.#workloads = [...workloads, ...(extension?.workloads ?? [])];
     this.simulation = new Simulation({
@@ -349,10 +354,21 @@ export class ClusterRun {
   }
 }
 
-function workloadsOf(knobs: ClusterKnobs, seed: number, isFull: () => boolean): Workload[] {
+function workloadsOf(
+  knobs: ClusterKnobs,
+  seed: number,
+  isFull: () => boolean,
+  time: TrueTime,
+): Workload[] {
   const { hasIndexes, focus = "documents", requestBytes, hasHotKeys } = knobs;
   const indexed = hasIndexes
-    ? createModelWorkloads({ focus, seed, isEmbedded: false, hasBeenFull: isFull })
+    ? createModelWorkloads({
+        focus,
+        seed,
+        isEmbedded: false,
+        hasBeenFull: isFull,
+        mayHaveLead: time.mayHaveLead,
+      })
     : [];
   return [
     // Their prepared transactions are decided before the last of the others looks for any.

@@ -14,6 +14,7 @@ import {
 } from "@kvs/env/internal";
 import { openEngine } from "@kvs/query/engine/internal";
 import {
+  type FaultPlan,
   NO_FAULTS,
   type SimHost,
   Simulation,
@@ -26,6 +27,8 @@ import {
   ClusterClient,
   OTHER_DATABASE,
 } from "../cluster/cluster-client.ts";
+import { TrueDates } from "../cluster/workloads/true-dates.ts";
+import { TrueTime } from "../true-time.ts";
 import { ClusterHistory } from "../cluster/cluster-history.ts";
 import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { drawWorkload } from "../cluster/worker.ts";
@@ -51,6 +54,8 @@ const AUDIT_MS = 120_000;
 const SUPERVISOR_MS = 50;
 /** Every so many seeds, a feed of the whole database is followed. */
 const SEEDS_PER_REPLICA = 3;
+/** Every so many seeds have the workload `TrueDates`. */
+const SEEDS_PER_TRUE_DATES = 2;
 
 export class DocumentsRun {
   readonly #random: Random;
@@ -59,6 +64,7 @@ export class DocumentsRun {
   readonly #notes: ClusterNotes;
   readonly #history: ClusterHistory;
   readonly #knobs: DocumentKnobs;
+  readonly #plan: FaultPlan;
   readonly #focus: FocusName;
   readonly #workloads: readonly Workload[];
   /** Absent in the runs that nobody watches. */
@@ -84,7 +90,23 @@ export class DocumentsRun {
     this.#notes = new ClusterNotes(simulation, isDiskFailure);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
     const isFull = (): boolean => hasBeenFull(simulation);
-    this.#workloads = createModelWorkloads({ focus, seed, isEmbedded: true, hasBeenFull: isFull });
+    const random = this.#random.split("plan");
+    this.#plan = drawFaultPlan(random, { canFailDisks: random.chance(0.2), canCrashAll: false });
+    const time = new TrueTime(
+      () => simulation,
+      this.#plan,
+      () => true,
+    );
+    this.#workloads = [
+      ...createModelWorkloads({
+        focus,
+        seed,
+        isEmbedded: true,
+        hasBeenFull: isFull,
+        mayHaveLead: time.mayHaveLead,
+      }),
+      ...(seed % SEEDS_PER_TRUE_DATES === 0 ? [new TrueDates(time)] : []),
+    ];
     if (seed % SEEDS_PER_REPLICA === 0 && !keepsFewChanges(seed))
       this.#replica = new FeedReplica(this.#notes, isFull);
     this.#host = simulation.addHost("n1", {
@@ -98,8 +120,7 @@ export class DocumentsRun {
   }
 
   async run(): Promise<SeedResult> {
-    const random = this.#random.split("plan");
-    const plan = drawFaultPlan(random, { canFailDisks: random.chance(0.2), canCrashAll: false });
+    const plan = this.#plan;
     const calls = { ...plan.disk.calls, syncFailed: 0 }; // the machine would have to start anew
     this.#host.start((environment) => this.#live(environment));
     await this.#until(SAFETY_MS, () => this.#steps > 0); // the scenario `storage` breaks the making of a store

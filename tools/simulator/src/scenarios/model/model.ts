@@ -31,6 +31,8 @@ export interface ModelOptions {
   readonly isEmbedded: boolean;
   /** Whether a disk has been full, which lets the change log give up its history. */
   readonly hasBeenFull: () => boolean;
+  /** Whether a version may have another date than the time in it. */
+  readonly mayHaveLead: () => boolean;
 }
 
 /** Collections that are in use at one time, and subjects of a whole run. */
@@ -72,6 +74,7 @@ export class Model implements Workload {
       recent: [],
       isCalm: false,
       hasBeenFull: options.hasBeenFull,
+      mayHaveLead: options.mayHaveLead,
       keepsFewChanges: keepsFewChanges(options.seed),
     };
   }

@@ -28,6 +28,8 @@ export interface Shared {
   isCalm: boolean;
   /** The reasons for which the change log may give up commits. */
   readonly hasBeenFull: () => boolean;
+  /** Whether a version may have another date than the time in it. */
+  readonly mayHaveLead: () => boolean;
   readonly keepsFewChanges: boolean;
 }
 

@@ -1,6 +1,6 @@
 /** Every read at an earlier version or date gives what the model had then, or says that the moment is no longer kept. */
 import { isKvsError, pick, shuffle, sleep } from "@kvs/env/internal";
-import { VERSIONS_PER_MS, versionOfMoment } from "@kvs/protocol/internal";
+import { FIRST_VERSION_MS, VERSIONS_PER_MS } from "@kvs/protocol/internal";
 import { drawSome } from "../../documents/workloads/collections.ts";
 import type { Feature } from "../feature.ts";
 import { judgeValue } from "../judges.ts";
@@ -8,14 +8,10 @@ import type { Read, Source, Turn } from "../turn.ts";
 
 const FOLLOWER_WAIT_MS = 500;
 const WHERE = "in the past";
-/** Any time from which versions count. */
-const EPOCH_MS = Date.UTC(2026, 0);
 
 /** The millisecond in which a version lies. */
 function dateOf(version: number): Date {
-  return new Date(
-    EPOCH_MS + Math.ceil((version - versionOfMoment(new Date(EPOCH_MS))) / VERSIONS_PER_MS),
-  );
+  return new Date(FIRST_VERSION_MS + Math.floor(version / VERSIONS_PER_MS));
 }
 
 /** Mostly a recent moment, so that both sides of a short window are met; often the version of a commit, or the one before. */
@@ -35,9 +31,11 @@ function drawNeighbours({ random }: Turn, version: number): number[] {
 /** @returns The oldest version that is kept, if this one was refused. */
 async function readAt(turn: Turn, given: number, read: Read): Promise<number | undefined> {
   const { random, subject, client } = turn;
-  // A date has the commits up to the end of its millisecond.
-  const date = random.chance(0.25) ? dateOf(given) : undefined;
-  const version = date === undefined ? given : versionOfMoment(date);
+  // A date has the commits up to the end of its millisecond. After a wrong clock, `TrueDates` judges dates.
+  const date = random.chance(0.25) && !turn.shared.mayHaveLead() ? dateOf(given) : undefined;
+  const version =
+    date === undefined ? given : given - (given % VERSIONS_PER_MS) + VERSIONS_PER_MS - 1;
+
   const states = subject.timeline.statesAt(version);
   if (states === undefined) return undefined;
   subject.note(() => `go back to ${version}${date === undefined ? "" : ", as a date"}`);
@@ -83,6 +81,7 @@ async function checkTime(turn: Turn, source: Source, version: number): Promise<v
   const found = await collection
     .aggregate([{ $documents: [{}] }, { $project: { now: "$$NOW" } }], options)
     .toArray();
+  if (turn.shared.mayHaveLead()) return;
   turn.broke("the past has the time of its moment", judgeValue(found, [{ now: dateOf(version) }]));
 }
 
