@@ -9,6 +9,7 @@ import {
 import {
   type Timestamp,
   makeDirectory,
+  noteRollback,
   removeTree,
   storePaths,
   timestampFromMs,
@@ -67,7 +68,7 @@ const WORK_FOLDER = "restore.partial";
 const MARKER = "pages.kvs.restoring";
 /** Names that a folder without data may have, and those that an interrupted restore leaves. */
 const HARMLESS_NAMES: readonly string[] = ["lock", "lost+found"];
-const UNFINISHED_NAMES: readonly string[] = [MARKER, WORK_FOLDER, "log", "keys"];
+const UNFINISHED_NAMES: readonly string[] = [MARKER, WORK_FOLDER, "log", "keys", "rollback"];
 
 /**
  * Makes a store with the contents that the source had at a moment. The folder holds a store only when all is there. After an
@@ -324,7 +325,7 @@ async function moveIntoPlace(environment: Environment, path: string): Promise<vo
   for (const directory of [to.log, path, from.log, storePathOf(work)])
     await disk.syncDirectory(directory);
   await removeTree(disk, work);
-  await disk.syncDirectory(path);
+  await noteRollback(environment, path); // also makes the removal durable
   await disk.rename(`${path}/${MARKER}`, to.pages);
   await disk.syncDirectory(path);
 }

@@ -7,6 +7,7 @@ export { DeletionNames, type WatchedKeys } from "./engine/inspect/deletion-names
 export { describePosition } from "./engine/inspect/describe-position.ts";
 export { KeyFollower } from "./engine/key-follower.ts";
 export { type OpenedStore, engineDependenciesOf, openEngine } from "./engine/open/open-database.ts";
+export { raiseVersionsAfterRollback } from "./engine/open/rollback.ts";
 export {
   isStandalone,
   noteStandalone,

@@ -20,6 +20,7 @@ export { KeySorter } from "./base/key-sorter.ts";
 export { preferredSegmentBytes, smallestSegmentBytes } from "./log/space-reservation.ts";
 export { wholeCopy } from "./copies/hot-copy-format.ts";
 export { writeCopy } from "./copies/hot-copy.ts";
+export { installCopy } from "./copies/restore-copy.ts";
 export { type RowPosition, digestRows } from "./store/row-digest.ts";
 export { refuseForeignData, refuseServerFolder } from "./base/foreign-data.ts";
 export { HISTORY_MS_MAX } from "./trees/history.ts";
@@ -29,8 +30,10 @@ export { recordKindName } from "./log/engine-record.ts";
 export {
   findLogEnd,
   makeDirectory,
+  noteRollback,
   removeTree,
   replaceFile,
+  rollbackPath,
   storePaths,
   timelinePath,
 } from "./base/store-files.ts";

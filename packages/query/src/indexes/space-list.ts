@@ -47,7 +47,7 @@ export interface Listed {
   readonly isSeries?: boolean | undefined;
   /** Every `_version` in the name's earlier spaces was at most this, and every one in its present space is higher. */
   readonly versionFloor?: number | undefined;
-  /** Added to a document's stored version to give its `_version`, after the space has replaced another. Needs `FORMAT_25`. */
+  /** Added to a document's stored version to give its `_version`, after a rename or a restore. Needs `FORMAT_25`. */
   readonly versionBase?: number | undefined;
 }
 
@@ -538,11 +538,13 @@ export class SpaceList {
       const listed = readListed(await this.#rows.readForWrite(key));
       if (listed.space !== undefined && (isHidden || listed.isDropped !== true)) return [];
       const space = listed.space ?? (await this.#nextNumber());
-      const made = { ...listed, space, isDropped: isHidden || undefined };
+      const { versions } = this.catalogs;
+      const raised = place.kind === "kv" ? listed : await versions.withStoreFloor(listed);
+      const made = { ...raised, space, isDropped: isHidden || undefined };
       const put = { type: "put", key, value: encodeDocument(made as DocumentObject) } as const;
       if (listed.space !== undefined) return [put];
-      const versions = place.kind === "kv" ? [] : this.catalogs.versions.rowsOfNew(space);
-      return [await advanceCounter(this.#rows, space), put, ...versions];
+      const bounds = place.kind === "kv" ? [] : versions.rowsOfNew(space);
+      return [await advanceCounter(this.#rows, space), put, ...bounds];
     };
     // The write that needs the space waits for it: it must not wait for that one.
     await this.#rows.write([COUNTER_ROW, key], evaluate, undefined, UNORDERED);

@@ -4,6 +4,7 @@
  *
  *   space 8   collection's space (4) 00 → { ceiling }   no version in the space was ever higher
  *             collection's space (4) 01 → nothing       present until the first delete
+ *             00 00 00 00 00            → `StoreFloor`  present once the store has lost commits
  *
  * 1. The engine that evaluates writes keeps the floor in memory, so inserts and deletes share no
  *    lock. A later engine starts from the ceiling, or from 0 if nothing was ever deleted.
@@ -13,6 +14,7 @@
  * 4. A drop, a rename or `$out` takes a space from its name. The name then remembers the ceiling,
  *    as `Listed.versionFloor`, and the documents of its next space start above that.
  * 5. A space that an older release or `$out` has made gets its rows with its next write.
+ * 6. A store that has lost commits has a floor for all names: see engine/open/rollback.ts.
  *
  * Format: docs/formats/database.md.
  */
@@ -27,6 +29,16 @@ import type { Listed } from "./space-list.ts";
 const ASSUMED_CEILING = 1_000_000;
 const CEILING = 0;
 const NO_DELETES = 1;
+
+/** The row of rule 6. No collection has the space 0. */
+export const STORE_FLOOR_ROW: Uint8Array = ceilingKey(0);
+
+export type StoreFloor = {
+  /** Every `_version` in the store is higher, including those of future collections. */
+  readonly floor: number;
+  /** False while some of the existing collections have not been raised yet. */
+  readonly isComplete: boolean;
+};
 
 /** What the rows of one space say. */
 interface StoredBounds {
@@ -108,6 +120,15 @@ export class VersionFloors {
     });
   }
 
+  /** Applies rule 6 to the entry of a collection's name that may be about to get a space. */
+  async withStoreFloor(listed: Listed): Promise<Listed> {
+    if (listed.space !== undefined) return listed;
+    const row = await this.#rows.readForWrite(STORE_FLOOR_ROW);
+    if (row === undefined) return listed;
+    const versionFloor = Math.max(storeFloorIn(row).floor, listed.versionFloor ?? 0);
+    return { ...listed, versionFloor, versionBase: versionFloor }; // stored versions stay short
+  }
+
   /** The rows for the commit that makes a space. */
   rowsOfNew(space: number): Mutation[] {
     return [ceilingRow(space, this.#rows.thresholds.versionStep), noDeletesRow(space)];
@@ -154,6 +175,22 @@ export class VersionFloors {
     await this.#rows.write(keys, evaluate, undefined, UNORDERED);
     bounds.stored = after;
   }
+}
+
+/**
+ * Lifts the versions of a space above `highestVersion`, without rewriting its documents.
+ *
+ * @param listed The entry that the space has had so far, possibly under another name.
+ */
+export function versionsAbove(highestVersion: number, listed: Listed): Listed {
+  const { versionFloor, versionBase } = listed;
+  const shift = highestVersion - (versionFloor ?? 0);
+  if (shift <= 0) return { versionFloor, versionBase };
+  return { versionFloor: highestVersion, versionBase: (versionBase ?? 0) + shift };
+}
+
+export function storeFloorIn({ value }: VersionedValue): StoreFloor {
+  return decodeDocument(value) as StoreFloor;
 }
 
 function ceilingKey(space: number): Uint8Array {

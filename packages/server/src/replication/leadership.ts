@@ -12,8 +12,8 @@ const RETRY_MS = 20;
 export interface LeadershipDependencies extends Omit<RaftCommitLogDependencies, "clock" | "term"> {
   readonly environment: Environment;
   readonly fence: Fence;
-  /** Returns the dependencies for an engine on the current store. */
-  readonly engineParts: () => Promise<EngineDependencies>;
+  /** Returns the dependencies for an engine on the current store, which writes to this log. */
+  readonly engineParts: (log: RaftCommitLog) => Promise<EngineDependencies>;
   /** Makes the first writes of a term, before anybody else gets the engine. */
   readonly prepare: (engine: DatabaseEngine) => Promise<void>;
   /** As `StoreCondition.stall`. */
@@ -162,7 +162,7 @@ export class Leadership {
 
   async #openEngine(log: RaftCommitLog): Promise<DatabaseEngine> {
     const { environment, engineParts, prepare } = this.#deps;
-    const engine = await DatabaseEngine.open(environment, { ...(await engineParts()), log });
+    const engine = await DatabaseEngine.open(environment, { ...(await engineParts(log)), log });
     try {
       await prepare(engine);
     } catch (error) {

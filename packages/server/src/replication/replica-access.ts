@@ -110,10 +110,13 @@ export class ReplicaAccess implements LocalReplica, Replica {
       diskSpace,
       fence: deps.fence,
       timelineCount: () => timelines.history.length,
-      engineParts: async () => {
+      engineParts: async (log) => {
         await timelines.recordFork();
+        const parts = await partsOf(deps);
+        // A fenced cluster issues no versions, and would refuse the commit.
+        if (!deps.fence.isRaised) await timelines.raiseVersions(log);
         return {
-          ...(await partsOf(deps)),
+          ...parts,
           unloggedDatabase: CLUSTER_DATABASE,
           timeline: timelines.forEngine(() => this.leadership.engine),
           acrossPeers: deps.acrossPeers,

@@ -5,7 +5,7 @@ import {
   baselineFormat,
   isOnlyReading,
   removeTree,
-  restoreCopy,
+  installCopy,
   storePaths,
 } from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
@@ -224,7 +224,7 @@ export class ReplicaState {
     const { timelinesNote = this.#timelinesNote } = options;
     const name = file.nextStateName();
     await this.removeUnfinished();
-    await restoreCopy(environment, this.#counted(snapshot), file.pathOf(name));
+    await installCopy(environment, this.#counted(snapshot), file.pathOf(name));
     if (timelinesNote) await writeTimelinesFile(environment, file.pathOf(name), timelinesNote);
     // The snapshot has its sender's history settings, which must not replace this node's.
     const { store, useCopy, retire } = await openStore(

@@ -3,9 +3,10 @@ import { notLeader } from "@kvs/protocol/internal";
 import {
   type DatabaseEngine,
   type EngineDependencies,
+  raiseVersionsAfterRollback,
   takeProgramFork,
 } from "@kvs/query/engine/internal";
-import { type Timestamp } from "@kvs/txn";
+import { type CommitLog, type Timestamp } from "@kvs/txn";
 import {
   type History,
   beginTimeline,
@@ -101,6 +102,15 @@ export class Timelines {
       const earlier = programTs === undefined ? history : begin(history, programTs);
       await state.noteTimelines({ history: begin(earlier, state.store.publishedTs), clusterId });
     });
+  }
+
+  /** Raises the document versions if commits may have been lost. Call it after `recordFork`. */
+  raiseVersions(log: CommitLog): Promise<void> {
+    const { environment, file, state } = this.#deps;
+    const { store: rows, path } = state;
+    const promotion = file.site?.promotion;
+    const forcedForkTs = promotion?.isPlanned === false ? promotion.forkTs : undefined;
+    return raiseVersionsAfterRollback(environment, { rows, log, path, forcedForkTs });
   }
 
   /** Writes the row if the file has timelines that the row lacks. Call it before a new leader takes writes. */

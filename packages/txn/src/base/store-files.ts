@@ -18,6 +18,21 @@ export function timelinePath(path: string): string {
 }
 
 /**
+ * Internal to KVS.
+ * Returns the path of the empty file whose presence shows that the store in this directory may have
+ * lost commits. A layer that derives versions from the data removes it once it has raised them.
+ */
+export function rollbackPath(path: string): string {
+  return `${path}/rollback`;
+}
+
+/** Internal to KVS. Durably creates the file `rollbackPath` in a store's directory. */
+export async function noteRollback({ disk }: Environment, path: string): Promise<void> {
+  await (await disk.open(rollbackPath(path), { create: true })).close();
+  await disk.syncDirectory(path);
+}
+
+/**
  * Internal to KVS. Durably creates a directory and any missing parents. Once the call resolves, the
  * directory survives a crash, and so do any files that are later made durable in it.
  */

@@ -31,6 +31,7 @@ import { decodeRing } from "../keys/key-ring-format.ts";
 import { keyRingPath } from "../keys/key-ring.ts";
 import {
   makeDirectory,
+  noteRollback,
   removeTree,
   replaceFile,
   storePaths,
@@ -76,6 +77,21 @@ export async function restoreCopy(
   anIterable("source", source);
   if (isBytes(source)) throw badArgument("source", "an iterable of chunks", source);
   requirePath(path);
+  return installCopy(environment, source, path, () => noteRollback(environment, path));
+}
+
+/**
+ * Internal to KVS. As `restoreCopy`, for a replica that goes on with the history of the copy's
+ * source, and so has lost no commits.
+ *
+ * @param beforeFinish Called when the copy has been read, and before the store can be opened.
+ */
+export async function installCopy(
+  environment: Environment,
+  source: AsyncIterable<Uint8Array>,
+  path: string,
+  beforeFinish?: () => Promise<void>,
+): Promise<RestoredCopy> {
   const { disk } = environment;
   await refuseForeignData(environment, path);
   await makeDirectory(environment, path);
@@ -85,7 +101,7 @@ export async function restoreCopy(
     const restore = new Restore(environment, path);
     try {
       for await (const frame of readFrames(source)) await restore.take(frame);
-      return await restore.finish();
+      return await restore.finish(beforeFinish);
     } finally {
       await restore.close();
     }
@@ -163,7 +179,7 @@ class Restore {
     else if (kind === FRAME_END) this.#end = decodeEnd(payload);
   }
 
-  async finish(): Promise<RestoredCopy> {
+  async finish(beforeRename: (() => Promise<void>) | undefined): Promise<RestoredCopy> {
     const begin = this.#begin;
     const end = this.#end;
     if (begin === undefined || end === undefined) throw damagedCopy("its end is missing");
@@ -178,6 +194,7 @@ class Restore {
     if (size < end.pageCount * PAGE_BYTES) await file.allocate(size, end.pageCount * PAGE_BYTES);
     await this.#syncing;
     await file.datasync();
+    await beforeRename?.();
     await disk.rename(restoringPath(this.#path), pages);
     await disk.syncDirectory(this.#path);
     return {

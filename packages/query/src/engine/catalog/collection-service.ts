@@ -54,6 +54,7 @@ import {
   readListed,
 } from "../../indexes/space-list.ts";
 import { dropMarkers } from "../../indexes/space-drops.ts";
+import { versionsAbove } from "../../indexes/version-floors.ts";
 import { type DocumentChange, requireOpen } from "../../rows/write-parts.ts";
 
 /** How often `replace` looks whether the indexes are built. */
@@ -257,7 +258,7 @@ export class CollectionService {
       if (source!.listed.isView === true) throw isView(collection);
       if (target!.exists && (!dropTarget || target!.listed.isView === true)) throw taken(to);
       const { space, collation, isSeries } = source!.listed;
-      const versions = versionsAbove(target!, source!.listed);
+      const versions = versionsAbove(target!.highestVersion, source!.listed);
       return [
         { listed: detached(source!).listed },
         {
@@ -286,7 +287,7 @@ export class CollectionService {
     const names = await this.#spaces.collections(this.#database);
     const decide = (found: readonly Found[]): Outcome[] =>
       found.map(({ listed }) => ({
-        listed: { ...listed, ...versionsAbove({ highestVersion }, listed) },
+        listed: { ...listed, ...versionsAbove(highestVersion, listed) },
       }));
     if (names.length > 0) await whileMoved(() => this.#rewrite(names, decide, {}));
   }
@@ -318,7 +319,7 @@ export class CollectionService {
       if (listed.isView === true) throw isView(collection);
       if (compareValues(rulesOf(entry), rulesOf(before)) !== 0) return [];
       const { collation, isSeries } = listed;
-      const versions = versionsAbove(found!, {});
+      const versions = versionsAbove(found!.highestVersion, {});
       const named = { space, collation, isSeries, movedAt: MOVED_NOW, ...versions };
       return [{ ...detached(found!), listed: named, incoming: { ...entry, indexes } }];
     };
@@ -425,7 +426,8 @@ export class CollectionService {
       const found: Found[] = [];
       for (const [at, name] of names.entries()) {
         await this.#rows.budget.wait();
-        const listed = readListed(await this.#rows.readForWrite(keys[at]!));
+        const stored = readListed(await this.#rows.readForWrite(keys[at]!));
+        const listed = await list.catalogs.versions.withStoreFloor(stored);
         if (listed.space !== spaces[at]) throw collectionMoved(name);
         const { space } = listed;
         const entry = space === undefined ? { indexes: [] } : await list.catalogs.newest(space);
@@ -648,20 +650,4 @@ function changed(
   const series = changedSeriesOptions(entry.options, changes);
   const options = storedOptions({ ...entry.options, ...changes, ...series } as Options);
   return { ...(index === undefined ? entry : withChangedIndex(entry, index)), options };
-}
-
-/**
- * Lifts the versions of a space that takes over a name above all versions that the name has had, without rewriting its
- * documents.
- *
- * @param incoming The entry that the space had under its previous name.
- */
-function versionsAbove(
-  { highestVersion }: Pick<Found, "highestVersion">,
-  incoming: Listed,
-): Listed {
-  const { versionFloor, versionBase } = incoming;
-  const shift = highestVersion - (versionFloor ?? 0);
-  if (shift <= 0) return { versionFloor, versionBase };
-  return { versionFloor: highestVersion, versionBase: (versionBase ?? 0) + shift };
 }

@@ -35,12 +35,14 @@ import {
   SPACE_DECISIONS,
   SPACE_EXPIRY,
   SPACE_LIST,
+  SPACE_VERSIONS,
   decodeValueRow,
   keyOfRow,
   rowRange,
   spaceOfRow,
   storedDocument,
 } from "../../rows/rows.ts";
+import { STORE_FLOOR_ROW } from "../../indexes/version-floors.ts";
 import { COUNTER_ROW } from "../../rows/space-counter.ts";
 import { decisionOfRow } from "../across-decisions.ts";
 import {
@@ -312,6 +314,9 @@ function structureOf(batch: Uint8Array): Structure {
     const { key, value } = mutation;
     if (space === SPACE_CATALOG)
       found.catalogs.set(spaceOfRow(keyOfRow(key)), entryOf({ value, version: 0 }));
+    // This row ends a commit that raises all versions, whose entries create and drop nothing.
+    if (space === SPACE_VERSIONS && compareBytes(key, STORE_FLOOR_ROW) === 0)
+      found.names.length = 0;
     if (space !== SPACE_LIST) continue;
     if (compareBytes(key, COUNTER_ROW) === 0) found.newSpace = readSpace(value);
     else found.names.push(...namesIn(key, value));

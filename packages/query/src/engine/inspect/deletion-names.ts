@@ -19,10 +19,12 @@ import {
   SPACE_CHANGES,
   SPACE_EXPIRY,
   SPACE_LIST,
+  SPACE_VERSIONS,
   decodeValueRow,
   keyOfRow,
   rowRange,
 } from "../../rows/rows.ts";
+import { STORE_FLOOR_ROW } from "../../indexes/version-floors.ts";
 import { COUNTER_ROW } from "../../rows/space-counter.ts";
 
 /** A commit that deletes fewer documents or keys than this from one collection is listed only in a series of such commits. */
@@ -69,8 +71,11 @@ interface Findings {
   readonly begun: NamedDeletion[];
   /** Whether it marks the catalog of a collection as dropped. */
   hasDropped: boolean;
-  /** Whether it takes a new space. A name that is reserved for one is stored as dropped. */
-  isReserving?: boolean;
+  /**
+   * Whether it takes a new space, or raises all versions. Both write the entries of reserved names,
+   * which are stored as dropped.
+   */
+  dropsNothing?: boolean;
   /** Whether it removes keys that have expired. */
   isExpiring?: boolean;
 }
@@ -147,7 +152,7 @@ export class DeletionNames {
   #matters(space: number, isDelete: boolean): boolean {
     return isDelete
       ? space === SPACE_CHANGES || space === SPACE_EXPIRY || this.#mayBeNamed(space)
-      : space === SPACE_LIST || space === SPACE_CATALOG;
+      : space === SPACE_LIST || space === SPACE_CATALOG || space === SPACE_VERSIONS;
   }
 
   /** Each update of an indexed field deletes an entry of the index. */
@@ -185,13 +190,13 @@ export class DeletionNames {
   }
 }
 
-function lostCollections({ listed, hasDropped, isReserving }: Findings): NamedDeletion[] {
+function lostCollections({ listed, hasDropped, dropsNothing }: Findings): NamedDeletion[] {
   // A rename, or the end of a large `$out`. Its source has lost only its name.
   const arrived = listed.find(({ hasArrived }) => hasArrived);
   if (arrived !== undefined)
     return hasDropped ? [{ kind: "replace", name: arrived.name, count: 0 }] : [];
   return listed
-    .filter(({ isGone }) => isGone && isReserving !== true)
+    .filter(({ isGone }) => isGone && dropsNothing !== true)
     .map(({ name, database }) => ({ kind: "drop", name, count: 0, beginsIn: keysOf(database) }));
 }
 
@@ -240,7 +245,9 @@ function noteRow(found: Findings, row: BatchReader, space: number): void {
   if (space >= FIRST_SPACE) return addCount(found.deleted, space, 1);
   const key = row.bytes.subarray(row.keyFrom, row.keyTo);
   const value = row.bytes.subarray(row.valueFrom, row.valueTo);
-  if (compareBytes(key, COUNTER_ROW) === 0) found.isReserving = true;
+  if (compareBytes(key, COUNTER_ROW) === 0) found.dropsNothing = true;
+  else if (space === SPACE_VERSIONS)
+    found.dropsNothing ||= compareBytes(key, STORE_FLOOR_ROW) === 0;
   else if (space === SPACE_EXPIRY) found.isExpiring = true;
   else if (space === SPACE_LIST) found.listed.push(...readListRow(key, value));
   else if (space === SPACE_CATALOG)

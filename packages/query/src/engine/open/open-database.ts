@@ -28,6 +28,7 @@ import {
 import { FolderVerifier } from "../inspect/folder-verifier.ts";
 import { storeCompaction } from "../background/compaction.ts";
 import { DatabaseEngine, type EngineDependencies } from "../database-engine.ts";
+import { raiseVersionsAfterRollback } from "./rollback.ts";
 import { isServerFolder, isStandalone, noteProgramFork, takeOverFolder } from "./server-folder.ts";
 import { FolderTimeline } from "../store-timeline.ts";
 
@@ -338,6 +339,7 @@ async function openOn(
     await noteProgramFork(environment, store, path);
     const deps = { ...(await engineDependenciesOf(environment, store, path)), verifier };
     await startBackup?.(); // after the new tree, which would be a gap, and before the engine's first write
+    await raiseVersionsAfterRollback(environment, { ...deps, path });
     return DatabaseEngine.open(
       environment,
       wrapLog ? { ...deps, log: wrapLog(store.commitLog) } : deps,

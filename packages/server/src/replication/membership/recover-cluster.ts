@@ -2,7 +2,7 @@ import { type Environment } from "@kvs/env";
 import { type NodeRecord } from "@kvs/protocol";
 import { writeSoleVoter } from "@kvs/raft/internal";
 import { WalLogStore } from "@kvs/raft/wal";
-import { type StoreOptions } from "@kvs/txn";
+import { type StoreOptions, noteRollback } from "@kvs/txn/internal";
 import { serverError } from "../../base/server-error.ts";
 import { DATA_GROUP, logKeys } from "../data-log.ts";
 import { drawClusterId } from "./identify.ts";
@@ -67,7 +67,8 @@ export async function recoverCluster(
       commitIndex: hardState.commitIndex,
     };
     if (isDryRun) return found;
-    // The cluster id changes first, so that messages of the old members are ignored from now on.
+    await noteRollback(environment, file.statePath);
+    // The cluster id changes before the log, so that messages of the old members are ignored from now on.
     await file.secede(drawClusterId(environment));
     await writeSoleVoter(groupLog, nodeId);
     return found;
