@@ -5,7 +5,8 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  *
  * - `ARCHIVE_TARGET_IN_USE`: the backup target belongs to another database, possibly the one from
  *   which this one was copied or restored. Choose another target. If the other database no longer
- *   exists, you can instead take over the timeline that the message names.
+ *   exists, you can instead take over the timeline that the message names. A new, empty
+ *   database does not start with such a target: mount the data's disk, or restore the backup.
  * - `ARCHIVE_GAP`: commits are missing from the backup target, so you cannot restore to a time between them and the next
  *   full backup. KVS starts that backup immediately. The message names the cause.
  * - `ARCHIVE_INCOMPLETE`: the database closed before its newest commits were backed up. Keep its folder, fix the cause that

@@ -18,7 +18,9 @@
  *    would miss commits that were uploaded under their numbers. So the timeline ends.
  * 9. A frozen source cannot save an id. Until it takes writes again, a writer continues the log under the id of the newest
  *    segment, which the source knows. A copy from that time is refused by rule 3.
+ * 10. The source also remembers its targets. One that has disappeared since may only be unmounted, so it is not created again.
  */
+import { crc32, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, type KvsError, assert, isKvsError } from "@kvs/env/internal";
 import { type Timestamp, dateOfVersion, timestampFromMs } from "@kvs/txn/internal";
 import { archiveError } from "./archive-error.ts";
@@ -39,10 +41,12 @@ import {
 } from "./layout.ts";
 import { type ObjectOrigin } from "./object-format.ts";
 import { LeadsUploader } from "./stored-leads.ts";
-import { type TargetClient, belongsTo, lastOf, unlessLost } from "./target-client.ts";
+import { type TargetClient, belongsTo, unlessLost } from "./target-client.ts";
 
 /** Ids of earlier writers that the source keeps. The id in the newest segment is kept in any case. */
 const WRITERS_MAX = 32;
+/** Targets that the source remembers. The nodes of a cluster may mount one folder at different paths. */
+const TARGETS_MAX = 8;
 /** Before an upload and at a flush, a writer checks this often that its timeline and its newest segment still exist. */
 const TRUST_MS = 30_000;
 /** Damaged segments at the end of the log that are passed over to find the last writer. */
@@ -138,7 +142,12 @@ interface SavedState {
   readonly writers: readonly string[];
   /** True while none of these writers is known to have begun a timeline. An empty target has then lost nothing. */
   readonly isUnused?: true | undefined;
+  /** Rule 10: the CRC-32 of the URL of each target that has had a timeline, the latest last. */
+  readonly targets?: readonly number[] | undefined;
 }
+
+/** `used` if the target has a timeline. For an empty target, the reason of the timeline that will begin. */
+type TargetUse = "used" | "gap" | "first";
 
 export class LogShipper {
   readonly #deps: LogShipperDependencies;
@@ -239,6 +248,14 @@ export class LogShipper {
     return isThere;
   }
 
+  get #targetId(): number {
+    return crc32(encodeUtf8(this.#deps.target.url));
+  }
+
+  #hasTarget({ targets = [] }: SavedState): boolean {
+    return targets.includes(this.#targetId);
+  }
+
   get #mustRegister(): boolean {
     return this.#borrowedId !== undefined && this.#deps.source.isFrozen?.() !== true;
   }
@@ -317,6 +334,7 @@ export class LogShipper {
   #advance(head: LogHead): void {
     this.#head = { ...head, writerId: this.#borrowedId ?? this.writerId };
     this.#deps.source.release(head.lastTs);
+    this.#deps.target.assumeUsed();
   }
 
   /** A crash may come between a segment and this copy of its list, so whoever continues after a segment repeats it. */
@@ -327,9 +345,10 @@ export class LogShipper {
   }
 
   async #connect(): Promise<void> {
-    const { takeOver, onGap } = this.#deps;
+    const { target, takeOver, onGap } = this.#deps;
     this.#borrowedId = undefined;
-    const { timeline, manifest } = await this.#newestTimeline();
+    await this.#recallTarget();
+    const { timeline, manifest } = await target.newestTimeline();
     if (timeline === undefined) return this.#beginInEmptyTarget();
     const found = await this.#findLog(timeline, manifest);
     const { head } = found;
@@ -345,6 +364,12 @@ export class LogShipper {
     if (ending === "gap") onGap(head.lastTs, causeOf(found));
     if (ending !== undefined) return this.#replaceTimeline(found, ending);
     await this.#resume(head);
+  }
+
+  /** Rule 10, until the first connection. `#advance` applies it from then on. */
+  async #recallTarget(): Promise<void> {
+    if (this.#head === undefined && this.#hasTarget(await this.#savedState()))
+      this.#deps.target.assumeUsed();
   }
 
   /** The series of deletions go on, unless segments were added that this writer has not counted. */
@@ -369,13 +394,14 @@ export class LogShipper {
     const { writers, isUnused } = await this.#savedState();
     const isEmptied = lost !== undefined || (writers.length > 0 && isUnused !== true);
     if (isEmptied) onGap(lost?.lastTs ?? 0, { type: "emptied" });
-    await this.#register(undefined, !isEmptied);
+    const reason = isEmptied ? "gap" : "first";
+    await this.#register(undefined, reason);
     // Rule 6: segments that arrived after the target was emptied keep the number of their timeline.
     let last = lost?.timeline ?? 0;
     for await (const name of target.list("log/")) last = Math.max(last, timelineOf(name));
     // Or they belong to a writer that has got the target meanwhile. Without segments, both choose the number 1, and one wins it.
-    if (last > 0 && (await this.#newestTimeline()).timeline !== undefined) throw overtaken();
-    await this.#beginTimeline(last + 1, lost, isEmptied ? "gap" : "first");
+    if (last > 0 && (await target.newestTimeline()).timeline !== undefined) throw overtaken();
+    await this.#beginTimeline(last + 1, lost, reason);
     await this.#register(undefined);
   }
 
@@ -389,17 +415,6 @@ export class LogShipper {
     if (type !== "diverged") return type;
     await this.#saveWriters(() => []);
     return "foreign";
-  }
-
-  /** The newest timeline, and the name of its last manifest. */
-  async #newestTimeline(): Promise<{ timeline?: number; manifest?: string }> {
-    const { target } = this.#deps;
-    const record = await lastOf(target.list("timelines/"));
-    // The manifests count too, so that a timeline whose record is missing is not begun a second time.
-    const manifest = await lastOf(target.list("manifests/"));
-    if (manifest !== undefined && timelineOf(manifest) >= timelineOf(record ?? manifest))
-      return { timeline: timelineOf(manifest), manifest };
-    return record === undefined ? {} : { timeline: timelineOf(record) };
   }
 
   /**
@@ -554,24 +569,28 @@ export class LogShipper {
     await this.#leads.update(this.#head!);
   }
 
-  /** Saves this writer's id in the source, unless it is there. @param isUnused As in `SavedState`. */
-  async #register(lastWriterId: string | undefined, isUnused = false): Promise<void> {
+  /** Saves this writer's id and its target in the source, unless they are there. */
+  async #register(lastWriterId: string | undefined, use: TargetUse = "used"): Promise<void> {
     const saved = await this.#savedState();
     const isKnown = saved.writers.includes(this.writerId);
-    if (isKnown && (saved.isUnused ?? false) === isUnused) return;
+    const isTargetNew = use === "used" && !this.#hasTarget(saved);
+    if (isKnown && !isTargetNew && (saved.isUnused ?? false) === (use === "first")) return;
     if (!isKnown) this.earlierWriters = saved.writers;
     const isKept = (id: string, at: number, writers: readonly string[]): boolean =>
       id !== this.writerId && (id === lastWriterId || at >= writers.length - WRITERS_MAX);
-    await this.#saveWriters((writers) => [...writers.filter(isKept), this.writerId], isUnused);
+    await this.#saveWriters((writers) => [...writers.filter(isKept), this.writerId], use);
   }
 
-  #saveWriters(change: (writers: readonly string[]) => string[], isUnused = false): Promise<void> {
+  #saveWriters(change: (writers: readonly string[]) => string[], use?: TargetUse): Promise<void> {
     const { source, target } = this.#deps;
     const saving = source.updateState((text) => {
+      const { writers, targets = [] } = this.#stateIn(text);
+      const others = targets.filter((each) => each !== this.#targetId);
       const state: SavedState = {
         identity: source.identity,
-        writers: change(this.#stateIn(text).writers),
-        isUnused: isUnused || undefined,
+        writers: change(writers),
+        isUnused: use === "first" || undefined,
+        targets: use === "used" ? [...others, this.#targetId].slice(-TARGETS_MAX) : targets,
       };
       return JSON.stringify(state);
     });

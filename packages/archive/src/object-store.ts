@@ -39,6 +39,11 @@ export interface ObjectStore {
   list(prefix: string, options?: ListOptions): AsyncIterable<ListedObject>;
   /** Removes an object. It is no error if the object does not exist. */
   delete(name: string, options?: TargetCallOptions): Promise<void>;
+  /**
+   * Declares that the target has held backups. From then on, requests fail with `TARGET_NOT_FOUND`
+   * while it is missing. Only a store that would otherwise create its target needs this method.
+   */
+  assumeUsed?(): void;
   /** Closes the connections. The store must not be used afterwards. */
   close(): void;
 }
@@ -66,7 +71,8 @@ export interface ListedObject {
  * - `TARGET_DENIED` (retryable): the credentials for the backup target are missing or were rejected; give the process
  *   permission to read, write, list and delete there.
  * - `TARGET_FULL` (retryable): the backup target has no space left; free some, or raise its quota.
- * - `TARGET_NOT_FOUND` (retryable): the bucket or container of the backup target does not exist; create it, or correct the URL.
+ * - `TARGET_NOT_FOUND` (retryable): the bucket or container of the backup target does not exist, or a folder that held
+ *   backups has disappeared; mount or create it, or correct the URL.
  * - `TARGET_INVALID`: the URL of the backup target is wrong, or the SDK for it is not installed; the message says which.
  * - `TARGET_UNSUPPORTED`: the storage service ignores conditional writes, so backups could be overwritten; upgrade it, or
  *   use another service.

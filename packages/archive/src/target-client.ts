@@ -19,6 +19,7 @@ import {
   isOwnName,
   nameOf,
   numberOf,
+  timelineOf,
 } from "./layout.ts";
 import {
   OBJECT_BYTES_MAX,
@@ -67,6 +68,15 @@ export class TargetClient {
 
   get isEncrypting(): boolean {
     return this.#packer.isEncrypting;
+  }
+
+  get url(): string {
+    return this.#store.url;
+  }
+
+  /** As `ObjectStore.assumeUsed`. */
+  assumeUsed(): void {
+    this.#store.assumeUsed?.();
   }
 
   /** A client of the same target that reads the objects which are not encrypted. */
@@ -118,6 +128,16 @@ export class TargetClient {
 
   delete(name: string): Promise<void> {
     return this.#repeat(() => this.#store.delete(name, { signal: this.signal }));
+  }
+
+  /** The newest timeline, and the name of its last manifest. */
+  async newestTimeline(): Promise<{ timeline?: number; manifest?: string }> {
+    const record = await lastOf(this.list("timelines/"));
+    // The manifests count too, so that a timeline whose record is missing is not begun a second time.
+    const manifest = await lastOf(this.list("manifests/"));
+    if (manifest !== undefined && timelineOf(manifest) >= timelineOf(record ?? manifest))
+      return { timeline: timelineOf(manifest), manifest };
+    return record === undefined ? {} : { timeline: timelineOf(record) };
   }
 
   /** An object in an archive tier counts. */

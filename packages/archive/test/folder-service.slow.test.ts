@@ -95,6 +95,18 @@ test("an unmounted folder is reported until it is back, and is not made anew", a
   expect(await namesIn(store, "")).toEqual(["log/1", "log/2"]);
 });
 
+test("a used folder is not made anew by its first upload, and may lack its hidden files", async () => {
+  const folder = join(await tempFolder(), "mount");
+  const store = openTarget(folder);
+  store.assumeUsed!();
+
+  await expect(store.create("log/2", BYTES)).rejects.toMatchObject({ code: "TARGET_NOT_FOUND" });
+
+  await fs.mkdir(join(folder, "log"), { recursive: true });
+  await store.create("log/2", BYTES);
+  expect(await namesIn(store, "")).toEqual(["log/2"]);
+});
+
 test("a folder that was emptied down to its hidden files is used again", async () => {
   const folder = await tempFolder();
   const store = openTarget(folder);

@@ -6,8 +6,9 @@
  * 2. A name is durable when all folders above it are synced. The loser of a race syncs them too, because it will rely on
  *    the winner's object, and the winner may have died before its own sync. Only a folder in which this store has just
  *    published needs no sync above it: each call costs a turn of the event loop, which a busy database makes long.
- * 3. Once this store has written, the folder is never made again. If its volume is unmounted, requests fail, and do not
- *    continue the backup on the disk below the mount point. The very same folder may have been emptied, and is then used again.
+ * 3. Once this store has written, or after `assumeUsed`, the folder is never made again. If its volume is unmounted, requests
+ *    fail, and do not continue the backup on the disk below the mount point. A folder that was only emptied is used again: it
+ *    still has `.uploads`, or is the very same folder into which this store has written.
  * 4. At most two calls of the file system are under way. Each call on a hung mount blocks one of Node's four threads for
  *    files, and the database needs the others for its own writes.
  * 5. Links on the way to the folder are followed once, before any other call, so that the target outlives them.
@@ -49,6 +50,7 @@ export class FolderService implements Service {
   readonly #calls = new CallQueue();
   /** The device and the inode of the folder, once it is ready for uploads. */
   #identity: string | undefined;
+  #isUsed = false;
   /** The folders of the latest uploads. Their names are durable, and they stay while those objects do. */
   #durableFolders: string[] = [];
 
@@ -147,10 +149,15 @@ export class FolderService implements Service {
     return known("TARGET_UNREACHABLE", "has failed", "check the path and its file system");
   }
 
+  assumeUsed(): void {
+    this.#isUsed = true;
+  }
+
   close(): void {}
 
   async #prepare(): Promise<void> {
     if (this.#identity !== undefined) return;
+    await this.#checkPresent();
     await makeFolders(this.#uploads);
     for (const name of await fs.readdir(this.#uploads)) {
       const upload = join(this.#uploads, name);
@@ -256,17 +263,20 @@ export class FolderService implements Service {
   }
 
   async #checkPresent(): Promise<void> {
-    if (this.#identity === undefined) return;
+    if (this.#identity === undefined && !this.#isUsed) return;
     try {
       await fs.access(this.#uploads);
     } catch (error) {
       if (codeOf(error) !== "ENOENT") throw error;
       this.#durableFolders = [];
-      if ((await identityOf(this.#root).catch(() => undefined)) === this.#identity)
+      if (this.#identity === undefined) {
+        // A target that was copied may lack its hidden files.
+        if ((await fs.readdir(this.#root).catch(() => [])).some(isObjectName)) return;
+      } else if ((await identityOf(this.#root).catch(() => undefined)) === this.#identity)
         return makeFolder(this.#uploads);
       const what =
         "has disappeared; the backup will resume when it is mounted again; " +
-        "if it is permanently lost, restart the database to start new backups there";
+        `if it is permanently lost, create the folder ${this.#uploads} to start new backups there`;
       throw new FolderFailure({ code: "TARGET_NOT_FOUND", what, outcome: "unknown" });
     }
   }

@@ -110,6 +110,10 @@ export class ServiceStore implements ObjectStore {
     }
   }
 
+  assumeUsed(): void {
+    this.#service.assumeUsed?.();
+  }
+
   close(): void {
     this.#closing.abort(targetError("TARGET_UNREACHABLE", this.url, "was closed", "none"));
     this.#service.close();

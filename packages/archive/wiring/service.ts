@@ -27,6 +27,8 @@ export interface Service {
   ): AsyncGenerator<readonly ListedObject[], void, undefined>;
   remove(name: string, signal: AbortSignal): Promise<void>;
   explain(error: Error): Failure | ObjectFailure;
+  /** As `ObjectStore.assumeUsed`. */
+  assumeUsed?(): void;
   close(): void;
 }
 

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { cp, mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -146,6 +146,80 @@ test("close uploads what is left, and writes with `backupTo: false` are a gap th
   await restore("restored");
   await using restored = await open(at("restored"), SIZES);
   expect(await restored.kv.get("unseen")).toBe("secret value");
+});
+
+test("open refuses to create a database whose target has backups, and leaves room for a restore", async () => {
+  await put("data", "first", backedUp);
+  await rm(at("data"), { recursive: true });
+
+  const refusal = await put("data", "lost", backedUp).catch((error: unknown) => error);
+
+  expect(refusal).toMatchObject({ code: "ARCHIVE_TARGET_IN_USE", details: { timeline: 1 } });
+  expect(String(refusal)).toMatch(/mount it.*kvsctl backup restore.*take over timeline 1/);
+  await restore("data");
+  await put("fresh", "new", { ...backedUp, backup: { ...backedUp.backup, takeOver: 1 } });
+  expect(errors).toEqual([]);
+});
+
+test("a database that was created while its target failed stops once it finds backups there", async () => {
+  await put("data", "first", backedUp);
+  await rename(at("target"), at("away"));
+  await writeFile(at("target"), "not a folder");
+  const db = await open(at("empty"), backedUp);
+  await db.kv.put("accepted", 1);
+
+  await rm(at("target"));
+  await rename(at("away"), at("target"));
+  await expect(db.continuousBackup!.flush()).rejects.toThrow();
+
+  const inUse = { code: "ARCHIVE_TARGET_IN_USE" };
+  await vi.waitFor(() => expect(db.kv.get("first")).rejects.toMatchObject(inUse), 20_000);
+  await expect(db.kv.put("refused", 1)).rejects.toMatchObject(inUse);
+  await expect(db.close()).rejects.toThrow(REFUSED);
+  await expect(open(at("empty"), backedUp)).rejects.toMatchObject(inUse);
+});
+
+test.for(["is missing", "is an empty mount point"])(
+  "a used target that %s is not created again, and the backup resumes without a gap",
+  async (state) => {
+    await put("data", "first", backedUp);
+    await rename(at("target"), at("away"));
+    if (state !== "is missing") await mkdir(at("target"));
+    await using db = await open(at("data"), backedUp);
+    await db.kv.put("second", 1);
+
+    await expect(db.continuousBackup!.flush()).rejects.toMatchObject({ code: "TARGET_NOT_FOUND" });
+
+    expect(await readdir(at("target")).catch(() => [])).toEqual([]);
+    await rm(at("target"), { recursive: true, force: true });
+    await rename(at("away"), at("target"));
+    await db.continuousBackup!.flush();
+    expect(db.continuousBackup!.status()).toMatchObject({ state: "ok", timeline: 1 });
+    expect(errors).toMatchObject([{ code: "TARGET_NOT_FOUND" }]);
+  },
+);
+
+test("a used target gets new backups once it is created as the error says, and so does another target", async () => {
+  await put("data", "first", backedUp);
+  await rm(at("target"), { recursive: true });
+
+  await mkdir(at("target/.uploads"), { recursive: true });
+  await put("data", "second", backedUp);
+  await put("data", "third", { ...backedUp, backupTo: at("another") });
+
+  expect(errors).toMatchObject([{ code: "ARCHIVE_GAP" }, { code: "ARCHIVE_GAP" }]);
+});
+
+test("`backupTo: undefined` is refused only while the folder has a backup", async () => {
+  const unset = { backupTo: undefined };
+  await put("data", "first", unset);
+  await put("data", "second", backedUp);
+
+  await expect(put("data", "third", unset)).rejects.toThrow(/^BAD_OPTION: "backupTo" must/);
+
+  await (await open(at("data"), { ...unset, readOnly: true })).close();
+  await put("data", "fourth", { backupTo: false });
+  await put("data", "fifth", unset);
 });
 
 test("a copied folder and a restored one are refused, unless they take the target over", async () => {

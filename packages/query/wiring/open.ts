@@ -8,7 +8,7 @@ import {
   hostedExecutor,
   rejectWithCallerStack,
 } from "@kvs/protocol/internal";
-import { type EmbeddedDatabase } from "../src/engine/open/backup-options.ts";
+import { type EmbeddedDatabase, refuseUnsetTarget } from "../src/engine/open/backup-options.ts";
 import { type FolderOpener, openAlone } from "../src/engine/open/folder-store.ts";
 import {
   type OpenOptions,
@@ -62,7 +62,11 @@ export async function openWith(
     const folder = withoutLinks(folderOf(path));
     if (given.database !== undefined) checkDatabaseName(given.database);
     const defaults = { memoryBytes: chooseCacheBytes(LIMIT_BYTES) };
-    const opener = given.shared === true ? openShared : openAlone;
+    const openStore = given.shared === true ? openShared : openAlone;
+    const opener: FolderOpener = async (world, request) => {
+      await refuseUnsetTarget(world, folder, options ?? {});
+      return openStore(world, request);
+    };
     return openInThread(environment, folder, given, { defaults, opener }).catch(
       rejectWithCallerStack,
     );

@@ -132,6 +132,7 @@ class SharedStore implements JoinableStore {
     const backup = url ? await this.#planBackup(url) : undefined;
     const onFailure = (error: unknown): void => {
       this.#failure = { error };
+      this.#stopIfMisplaced();
       const listeners = this.#opened === undefined ? [options.onFailure] : this.#handles.values();
       for (const listener of new Set(listeners)) listener?.(error);
     };
@@ -229,6 +230,7 @@ class SharedStore implements JoinableStore {
   }: OpenOptions): Promise<EmbeddedDatabase> {
     const executor = new HandleExecutor(await this.#opened!.executor(database));
     this.#handles.set(executor, onFailure);
+    this.#stopIfMisplaced();
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> => (closing ??= this.#close(executor));
     const { backup } = this.#opened!;
@@ -240,6 +242,13 @@ class SharedStore implements JoinableStore {
       take: () => backup.take(),
     };
     return Object.assign(handle, { continuousBackup });
+  }
+
+  /** Refuses reads too, once the backup has shown that this store was created in the place of another. */
+  #stopIfMisplaced(): void {
+    const error = this.#failure?.error;
+    if (!isKvsError(error, "ARCHIVE_TARGET_IN_USE")) return;
+    for (const handle of this.#handles.keys()) handle.refuse(error);
   }
 
   async #close(handle: HandleExecutor): Promise<void> {

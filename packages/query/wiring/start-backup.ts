@@ -2,6 +2,8 @@
 import {
   BackupWriter,
   HOLD_BYTES_DEFAULT,
+  checkNewStore,
+  guardNewStore,
   openStoreSource,
   openTarget,
   parseDuration,
@@ -16,7 +18,7 @@ import { readLeads } from "../src/rows/lead-table.ts";
 import { type BackupPlan, type OpenOptions } from "../src/engine/open/open-database.ts";
 
 /**
- * Checks the settings of a backup before its store is opened. The target gets no request until `start`.
+ * Checks the settings of a backup before its store is opened. The target gets no request until `check`.
  *
  * @param path The canonical path of the folder. It is the backup's identity, so a copy elsewhere cannot use the target.
  * @throws {KvsError} `BAD_OPTION`, `TARGET_INVALID`.
@@ -50,7 +52,14 @@ export function planBackup(
         : { schedule: parseSchedule("verifySchedule", verifySchedule), scratchPath, store },
   };
   const target = openTarget(url);
-  const start = async (opened: Store): Promise<RunningBackup> => {
+  const check = (): Promise<void> =>
+    checkNewStore(environment, { target, takeOver, path, isAlone: true }).catch(
+      (error: unknown) => {
+        target.close();
+        throw error;
+      },
+    );
+  const start = async (opened: Store, stop: (error: KvsError) => void): Promise<RunningBackup> => {
     const names = new DeletionNames(opened);
     await names.load();
     const source = await openStoreSource(environment, opened, {
@@ -60,7 +69,8 @@ export function planBackup(
       skipToNewest: () => names.reload(),
       leads: () => readLeads(opened),
     });
-    const writer = BackupWriter.start(environment, { ...settings, source, target });
+    const guarded = guardNewStore(environment, { ...settings, source, target }, path, stop);
+    const writer = BackupWriter.start(environment, guarded);
     return {
       status: () => writer.status(),
       flush: () => writer.flush(),
@@ -69,7 +79,7 @@ export function planBackup(
       close: (timeoutMs) => writer.finish(timeoutMs).finally(() => target.close()),
     };
   };
-  return { holdBytes, start };
+  return { holdBytes, check, start };
 }
 
 /** A program that has not asked for the errors must still learn that its backup does not work. */

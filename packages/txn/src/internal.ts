@@ -14,6 +14,7 @@ export {
   onePut,
   takeHeadroom,
 } from "./base/batch-format.ts";
+export { hasStreamReader } from "./apply/stream-settings.ts";
 export { appendAndWait, simpleCommitLog } from "./store/commit-log.ts";
 export { dropSpace } from "./base/space-drop.ts";
 export { KeySorter } from "./base/key-sorter.ts";

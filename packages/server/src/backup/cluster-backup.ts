@@ -22,6 +22,8 @@ import {
   BackupWriter,
   type BackupWriterOptions,
   HOLD_BYTES_DEFAULT,
+  checkNewStore,
+  guardNewStore,
   storeContents,
 } from "@kvs/archive/core/internal";
 import { KvsError, assert, ignoreFailure, isKvsError, withoutCode } from "@kvs/env/internal";
@@ -74,7 +76,11 @@ export interface ClusterBackupOptions extends Omit<BackupWriterOptions, "source"
  * ```
  */
 export function clusterBackup(options: ClusterBackupOptions): StartBackup {
-  return (deps) => new ClusterBackup(deps, options);
+  const check: StartBackup["check"] = (environment, path, isAlone) =>
+    checkNewStore(environment, { ...options, path, isAlone });
+  return Object.assign((deps: NodeBackupDependencies) => new ClusterBackup(deps, options), {
+    check,
+  });
 }
 
 interface Leading {
@@ -212,7 +218,7 @@ class ClusterBackup implements NodeBackup {
   }
 
   #followLeadership(): void {
-    const { environment, replica, node } = this.#deps;
+    const { environment, replica, node, path } = this.#deps;
     const { engine } = replica.leadership;
     if (engine === this.#leading?.engine) return;
     if (this.#leading !== undefined) {
@@ -225,11 +231,13 @@ class ClusterBackup implements NodeBackup {
     this.#leading = undefined;
     if (engine === undefined || this.#isClosed) return;
     const source = new TermSource(this.#deps, engine, this.#hold, this.#limits);
+    const options = { ...this.#options, source: source.source() };
+    const guarded = guardNewStore(environment, options, path, (error) => node.fail(error));
     this.#leading = {
       term: node.core.term,
       engine,
       source,
-      writer: BackupWriter.start(environment, { ...this.#options, source: source.source() }),
+      writer: BackupWriter.start(environment, guarded),
     };
   }
 }

@@ -10,7 +10,15 @@ import type { ReplicaState } from "../replication/replica-state.ts";
 import type { Timelines } from "../replication/timelines.ts";
 
 /** Starts a node's part of the continuous backup. `clusterBackup` makes one. */
-export type StartBackup = (deps: NodeBackupDependencies) => NodeBackup;
+export interface StartBackup {
+  (deps: NodeBackupDependencies): NodeBackup;
+  /**
+   * Call it before a founder or a single server opens its store.
+   *
+   * @throws {KvsError} `ARCHIVE_TARGET_IN_USE` if the store would be new, and the target has backups.
+   */
+  readonly check?: (environment: Environment, path: string, isAlone: boolean) => Promise<void>;
+}
 
 export interface NodeBackupDependencies {
   readonly environment: Environment;

@@ -38,7 +38,12 @@ import { DATA_GROUP, hasOwnData, openLog, openLogStore } from "../replication/da
 import { DiskSpace } from "../replication/disk-space.ts";
 import { Fence } from "../replication/fence.ts";
 import { Founding, PeerGate, originOf } from "../replication/membership/founding.ts";
-import { type JoinOptions, hasData, identify } from "../replication/membership/identify.ts";
+import {
+  type Identified,
+  type JoinOptions,
+  hasData,
+  identify,
+} from "../replication/membership/identify.ts";
 import {
   type CurrentZone,
   checkLocation,
@@ -164,10 +169,10 @@ export async function openParts(
   opened: Closable[],
 ): Promise<NodeDependencies> {
   const { path, ...storeOptions } = options.store;
-  const { cluster, join, tls, acrossPeers } = options;
+  const { tls, acrossPeers } = options;
   const location = checkLocation(options.location);
   const file = await openNodeFile(environment, options);
-  const { identity, members: known } = await identify(environment, { file, cluster, join, path });
+  const { identity, members: known } = await identifyNode(environment, options, file);
   const { isWitness, nodeId: self } = identity;
   const locate = (): NodeLocation => locationNow(location, options.currentZone);
   const roster = new Roster(self, identity.clusterId, known, locate);
@@ -238,6 +243,21 @@ async function openNodeFile(
   await refuseOlderMembers(environment, { file, cluster, seeds: join?.seeds });
   if (file.isFounding) await endOldFounding(environment, file, store);
   return file;
+}
+
+/** As `identify`. It also keeps a new cluster from taking the place of the one whose backups are in its target. */
+async function identifyNode(
+  environment: Environment,
+  { cluster, join, backup, store: { path } }: ReplicatedNodeOptions,
+  file: NodeFile,
+): Promise<Identified> {
+  const identified = await identify(environment, { file, cluster, join, path });
+  const isAlone = identified.members.length === 1;
+  // A single server asks again at each start, if the target did not answer at the first.
+  const mayBeNew =
+    file.identity === undefined || (isAlone && file.isFoundedEmpty && file.isStateAtRoot);
+  if (mayBeNew && backup !== "off") await backup?.check?.(environment, path, isAlone);
+  return identified;
 }
 
 function tellRole(monitor: TimingMonitor | undefined, replica: ReplicaAccess | undefined): void {

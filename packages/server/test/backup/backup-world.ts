@@ -24,6 +24,8 @@ const [MARK] = encodeUtf8("~");
 export interface BackupWorldOptions extends ClusterWorldOptions {
   readonly objects?: Map<string, Uint8Array>;
   readonly writer?: Partial<ClusterBackupOptions>;
+  /** The faults of the target when the nodes start. */
+  readonly faults?: ObjectStoreFaults;
   /** Gets the level and the message of each line that a node logs about its backup. */
   readonly log?: string[];
   /** The hosts that start without the target. A test may change the set. */
@@ -32,10 +34,11 @@ export interface BackupWorldOptions extends ClusterWorldOptions {
 
 /** A cluster whose logs are truncated every few writes, and whose nodes all back up into one target in memory. */
 export async function withBackups(
-  { objects = new Map(), writer, log, withoutTarget, ...options }: BackupWorldOptions,
+  { objects = new Map(), writer, log, withoutTarget, faults = {}, ...options }: BackupWorldOptions,
   body: (backups: Backups, world: ClusterWorld) => Promise<void>,
 ): Promise<void> {
   const targets = new Targets(objects);
+  targets.faults = faults;
   await withNodes(
     {
       raft: { snapshotEntries: 10, keptEntries: 2 },

@@ -245,19 +245,62 @@ test("an idle cluster makes no requests and no commits, and a deposed leader mak
   });
 });
 
-test("a second cluster with the same names is refused by the target of the first", async () => {
+test.for([{ names: NAMES }, ALONE])(
+  "a new cluster of $names does not start beside a target with backups",
+  async ({ names }) => {
+    const objects = new Map<string, Uint8Array>();
+    await withBackups({ ...ALONE, objects }, (backups) => backups.untilArchived());
+    const before = new Map(objects);
+
+    const second = withBackups({ names, objects, seed: 2 }, (backups) => backups.write(1));
+
+    await expect(second).rejects.toThrow(/ARCHIVE_TARGET_IN_USE.*has no data/);
+    expect(objects).toEqual(before);
+  },
+);
+
+test("a second cluster with the same names that started while the target was down is refused by it", async () => {
   const objects = new Map<string, Uint8Array>();
   await withBackups({ objects }, (backups) => backups.untilArchived());
   const before = new Map(objects);
 
-  await withBackups({ objects, seed: 2 }, async (backups) => {
+  await withBackups({ objects, seed: 2, faults: { isDown: true } }, async (backups, world) => {
+    await world.leader();
+    backups.faults = {};
     await backups.write(50);
 
-    expect((await backups.status()).error).toMatchObject({ code: "ARCHIVE_TARGET_IN_USE" });
+    await world.until(async () => (await backups.status()).error?.code === "ARCHIVE_TARGET_IN_USE");
   });
 
   expect(objects).toEqual(before);
 });
+
+test("a new single server that started while the target was down stops when it finds backups there", async () => {
+  const objects = new Map<string, Uint8Array>();
+  await withBackups({ ...ALONE, objects }, (backups) => backups.untilArchived());
+  const options = { ...ALONE, objects, seed: 2, faults: { isDown: true } };
+
+  const second = withBackups(options, async (backups, world) => {
+    await backups.write(1);
+    backups.faults = {};
+    await world.until(() => false);
+  });
+
+  await expect(second).rejects.toThrow(/ARCHIVE_TARGET_IN_USE.*has no data/);
+});
+
+test("a new single server that started while its empty target was down backs up and restarts", () =>
+  withBackups({ ...ALONE, faults: { isDown: true } }, async (backups, { crash, restart }) => {
+    await backups.write(1);
+    backups.faults = {};
+    await backups.untilArchived();
+
+    crash("n1");
+    await restart("n1");
+
+    await backups.write(1);
+    await backups.untilArchived();
+  }));
 
 test("a recovered cluster is refused by its old target", async () => {
   await withBackups({}, async (backups, { crash, recover, restart }) => {

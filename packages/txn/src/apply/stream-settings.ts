@@ -39,6 +39,11 @@ export async function findStreamSettings(
   return undefined;
 }
 
+/** Internal to KVS. Whether the store in this directory keeps its commits for a reader. */
+export async function hasStreamReader({ disk }: Environment, path: string): Promise<boolean> {
+  return (await disk.stat(filePath(path))) !== undefined;
+}
+
 /** Durably records that the stream has a reader. */
 export async function rememberStream(
   environment: Environment,

@@ -1,5 +1,11 @@
 import type { BackupStatus } from "@kvs/archive/core";
-import { type KeyProvider, type KvsError, durationMsOf } from "@kvs/env/internal";
+import {
+  type Environment,
+  type KeyProvider,
+  type KvsError,
+  durationMsOf,
+  quote,
+} from "@kvs/env/internal";
 import {
   type Database,
   KnownOptions,
@@ -9,6 +15,7 @@ import {
   checkListener,
   describeGiven,
 } from "@kvs/protocol/internal";
+import { hasStreamReader } from "@kvs/txn/internal";
 
 /** The options of `open` for a continuous backup. */
 export interface OpenBackupOptions {
@@ -18,6 +25,7 @@ export interface OpenBackupOptions {
    *
    * A folder that has been backed up keeps its log while this option is omitted, up to
    * `backup.holdBytes`, and uploads it when the option is given again. `false` drops that log.
+   * For such a folder, `undefined` is refused, since it may come from a variable that is not set.
    */
   readonly backupTo?: string | false | undefined;
   /** The settings of the continuous backup. They have no effect without `backupTo`. */
@@ -164,4 +172,23 @@ export function checkBackupOptions({ backupTo, backup }: OpenBackupOptions): voi
       '"keyProvider" must be a master key provider, such as fileKeyProvider("master.keys")',
     );
   }
+}
+
+/**
+ * Refuses `backupTo: undefined` where it would stop a folder's backup.
+ *
+ * @param given The caller's own object, which still has its undefined members.
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export async function refuseUnsetTarget(
+  environment: Environment,
+  path: string,
+  given: OpenBackupOptions & { readonly readOnly?: boolean | undefined },
+): Promise<void> {
+  const isUnset = "backupTo" in given && given.backupTo === undefined && given.readOnly !== true;
+  if (!isUnset || !(await hasStreamReader(environment, path))) return;
+  const message =
+    `"backupTo" must be the backup target of ${quote(path)}, but got undefined; if it comes from a variable, ` +
+    "check that the variable is set. Omit the option to keep the writes for a later upload, or pass false to end the backup";
+  throw badArgument("backupTo", message);
 }

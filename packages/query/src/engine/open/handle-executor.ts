@@ -1,4 +1,4 @@
-import { CancelSource } from "@kvs/env";
+import { CancelSource, type KvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type BeginOptions,
@@ -18,13 +18,14 @@ const TRANSACTIONS_MIN = 16;
 /**
  * The requests of one `open` of a store that others may have open too. It can be closed while the store goes on:
  *
- * 1. After `refuse`, requests fail with `TXN_CLOSED`, and feeds end.
+ * 1. After `refuse`, requests fail with its reason or `TXN_CLOSED`, and feeds end.
  * 2. `drain` rolls back its transactions, and waits for its requests. Those of other handles are left alone.
  */
 export class HandleExecutor implements DatabaseExecutor {
   readonly #inner: DatabaseExecutor;
   readonly #closing = new CancelSource();
   #isClosed = false;
+  #reason: KvsError | undefined;
   #transactions: TransactionExecutor[] = [];
   #transactionsMax = TRANSACTIONS_MIN;
   #underWay = 0;
@@ -38,18 +39,18 @@ export class HandleExecutor implements DatabaseExecutor {
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
-    if (this.#isClosed) throw handleClosed();
+    if (this.#isClosed) throw this.#reason ?? handleClosed();
     if (isWatch(request) || isLive(request) || request.type === "verify")
       return this.#watch(request, context);
     return this.#counted(this.#inner.execute(request, context));
   }
 
   async begin(options: BeginOptions): Promise<TransactionExecutor> {
-    if (this.#isClosed) throw handleClosed();
+    if (this.#isClosed) throw this.#reason ?? handleClosed();
     const transaction = await this.#inner.begin(options);
     if (this.#isClosed) {
       await transaction.execute({ type: "rollback" }, {});
-      throw handleClosed();
+      throw this.#reason ?? handleClosed();
     }
     if (this.#transactions.length >= this.#transactionsMax) {
       this.#transactions = this.#transactions.filter(({ isOpen }) => isOpen);
@@ -65,7 +66,8 @@ export class HandleExecutor implements DatabaseExecutor {
     });
   }
 
-  refuse(): void {
+  refuse(reason?: KvsError): void {
+    this.#reason ??= reason;
     this.#isClosed = true;
     this.#closing.cancel();
   }
@@ -107,6 +109,6 @@ export class HandleExecutor implements DatabaseExecutor {
     } finally {
       for (const signal of signals) signal?.removeEventListener("abort", cancel);
     }
-    throw handleClosed();
+    throw this.#reason ?? handleClosed();
   }
 }

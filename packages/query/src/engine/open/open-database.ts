@@ -235,7 +235,10 @@ type LogWrapper = (log: LocalCommitLog) => LocalCommitLog;
 /** A continuous backup whose settings are checked. */
 export interface BackupPlan {
   readonly holdBytes: number;
-  start(store: Store): Promise<RunningBackup>;
+  /** @throws {KvsError} `ARCHIVE_TARGET_IN_USE` if the store would be new, and the target has backups. */
+  check(): Promise<void>;
+  /** @param stop Called with the same error if `check` got no answer, and the backup finds out later. */
+  start(store: Store, stop: (error: KvsError) => void): Promise<RunningBackup>;
 }
 
 /**
@@ -246,7 +249,7 @@ export interface BackupPlan {
  * this passes `isReplicated`, and can only read.
  *
  * @param wrapLog Makes the engine's commit log of the store's.
- * @throws {KvsError} as `Store.open`; `BAD_OPTION` for such a server's folder.
+ * @throws {KvsError} as `Store.open` and `BackupPlan.check`; `BAD_OPTION` for such a server's folder.
  */
 export async function openEngine(
   environment: Environment,
@@ -261,10 +264,13 @@ export async function openEngine(
     const advice = "start the server, and use connect() instead of open()";
     throw badArgument("path", `${quote(path)} belongs to a server; ${advice}`);
   }
+  if (plan !== undefined) await plan.check();
   const streaming = plan && { commitStream: { holdBytes: plan.holdBytes } };
   const store = await Store.open(environment, { ...options, ...streaming, countsRows: true });
   let backup: RunningBackup | undefined;
-  const startBackup = plan && (async (): Promise<void> => void (backup = await plan.start(store)));
+  const stop = (error: KvsError): void => options.onFailure?.(error);
+  const startBackup =
+    plan && (async (): Promise<void> => void (backup = await plan.start(store, stop)));
   const verifier = new FolderVerifier(environment, { store, path, backup: () => backup });
   const opening = openOn(environment, store, options, { startBackup, wrapLog, verifier });
   const engine = await opening.catch(async (error: unknown) => {
