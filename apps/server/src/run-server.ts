@@ -229,7 +229,7 @@ async function serveNode(
     },
   });
   try {
-    if (node instanceof ReplicatedNode) node.waitForMembers();
+    if (node instanceof ReplicatedNode) node.waitForMembers(() => server.needsLogin);
     if (!(node instanceof ReadReplica)) announceAddress(node, config, server.port);
     const mongodbPort = await startGateway?.(server.gatewayHost);
     return { server, mongodbPort, login: server.needsLogin ? loginOf(node, config) : "none" };

@@ -175,6 +175,8 @@ export class Channel extends ManyFields implements SiteState {
   timelineStart: number | undefined = undefined;
   isStandalone: boolean | undefined = undefined;
   clusterId: number | undefined = undefined;
+  storeId: string | undefined = undefined;
+  hasMovedIn: boolean | undefined = undefined;
   standbyNodes: readonly string[] = [];
   hasSessions = false;
   leaderAddress: string | undefined;
@@ -538,6 +540,8 @@ export class Channel extends ManyFields implements SiteState {
     this.timelineStart = welcome.timelineStart;
     this.isStandalone = welcome.isStandalone;
     this.clusterId = welcome.clusterId;
+    this.storeId = welcome.storeId;
+    this.hasMovedIn = welcome.hasMovedIn;
     this.standbyNodes = welcome.standbyNodes ?? [];
     this.connectionId = welcome.connectionId;
     this.aliveSuspects = welcome.held ?? [];

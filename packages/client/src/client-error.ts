@@ -120,6 +120,14 @@ export function otherClusterError(address: string): KvsError<ClientErrorCode> {
   return unusableNodeError(address, message);
 }
 
+/** `CONNECTION_FAILED`: the node is empty, or has another store than the client has used. */
+export function otherStoreError(address: string): KvsError<ClientErrorCode> {
+  const message =
+    `${address} does not have the data that this client has used; if the server's disk is not mounted, ` +
+    "mount it. If you replaced the data on purpose, close this client and connect again";
+  return unusableNodeError(address, message);
+}
+
 /** `CONNECTION_FAILED`: the node closed a new connection before the client could use it. */
 export function lostWhileOpeningError(address: string): KvsError<ClientErrorCode> {
   return unusableNodeError(address, `${address} closed the new connection`);

@@ -2,6 +2,7 @@ import {
   CancelSource,
   type Environment,
   type KvsError,
+  ManyFields,
   type Timer,
   assert,
   isKvsError,
@@ -15,6 +16,7 @@ import {
   lostWhileOpeningError,
   notPrimaryError,
   otherClusterError,
+  otherStoreError,
   primaryMissingError,
 } from "./client-error.ts";
 import { type ClientSettings } from "./client-options.ts";
@@ -71,7 +73,7 @@ const RETRY_AFTER_MS_MAX = 5000;
  *
  * `pick` never returns a retired channel, but its responses, cursors and transactions continue.
  */
-export class ConnectionPool {
+export class ConnectionPool extends ManyFields {
   readonly #environment: Environment;
   readonly #options: PoolOptions;
   readonly #topology: Topology;
@@ -90,12 +92,15 @@ export class ConnectionPool {
    */
   readonly #timeoutCounts = new Map<string, number>();
   #hasOpened = false;
+  /** The last host that was outvoted. It explains why `open` has found only a standby. */
+  #outvoted: string | undefined;
   /** The `distanceMs` of the latest channel. The next node is probably as far away. */
   #distanceMs = 0;
   #nextSlot = 0;
   #isClosed = false;
 
   constructor(environment: Environment, options: PoolOptions, handlers: PoolHandlers) {
+    super();
     this.#environment = environment;
     this.#options = options;
     this.#topology = options.topology;
@@ -120,6 +125,7 @@ export class ConnectionPool {
     } catch (error) {
       const isStandbyLeft = isKvsError(error) && error.retryable && this.#standbys.length > 0;
       if (!isStandbyLeft) throw error;
+      if (this.#outvoted !== undefined) throw otherClusterError(this.#outvoted);
       await this.#openStandby();
     }
     this.keepOpen();
@@ -310,6 +316,7 @@ export class ConnectionPool {
   async #requireVote(channel: Channel): Promise<void> {
     const isRejected = await isOutvoted(this.#topology, this.#options.dialer, channel);
     if (!isRejected && channel.isOpen) return;
+    if (isRejected) this.#outvoted = describeHost(channel.address);
     channel.close();
     throw (isRejected ? otherClusterError : lostWhileOpeningError)(describeHost(channel.address));
   }
@@ -319,6 +326,7 @@ export class ConnectionPool {
     channel.close();
     if (this.#topology.isForeignServer(channel))
       return otherClusterError(describeHost(channel.address));
+    if (this.#topology.isOtherStore(channel)) return otherStoreError(describeHost(channel.address));
     if (channel.isStandby === true && !this.#hasOpened) this.#standbys.push(channel);
     return notPrimaryError(describeHost(channel.address), channel.isStandby === true);
   }

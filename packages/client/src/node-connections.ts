@@ -15,6 +15,8 @@ import { Topology } from "./topology.ts";
 
 /** How often the client refreshes the members from the node that receives its requests. */
 const LEARN_MS = 60_000;
+/** The same interval while the store is new, so that the client soon learns its id. */
+const NEW_STORE_MS = 1000;
 
 export interface NodeHandlers extends PoolHandlers {
   /** Requests the cluster status over this channel. */
@@ -108,7 +110,8 @@ export class NodeConnections {
   #learnIfDue(nowMs: number): void {
     const channel = this.pool.pick();
     if (channel === undefined) return;
-    if (channel === this.#learntFrom && nowMs - this.#learntMs < LEARN_MS) return;
+    const intervalMs = this.#topology.awaitsStoreId ? NEW_STORE_MS : LEARN_MS;
+    if (channel === this.#learntFrom && nowMs - this.#learntMs < intervalMs) return;
     this.#learntFrom = channel;
     this.#learntMs = nowMs;
     this.#refreshFrom(channel);

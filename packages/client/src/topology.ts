@@ -1,5 +1,5 @@
 import { ManyFields } from "@kvs/env";
-import { type ClusterStatus, type SiteState } from "@kvs/protocol";
+import { type ClusterStatus, type SiteState, type Welcome } from "@kvs/protocol/internal";
 import { type HostAddress, describeHost, parseAddress } from "./connection-url.ts";
 
 /** The most nodes to remember: the size of the largest cluster. */
@@ -26,6 +26,9 @@ export interface ReadNode {
  * A URL may name the hosts of two sites, a primary and its standby. Their terms and log indexes
  * cannot be compared, and their cluster ids may be equal. So the client follows the primary whose
  * timeline began last, and ignores what a standby reports, unless the URL names nothing else.
+ *
+ * A client stays with the store that it first reached, and with that store's standby and restored
+ * copies. A server that restarts in an empty folder would otherwise answer as if nothing was stored.
  *
  * A web page often reaches a cluster only through a load balancer, or under public names. An
  * attempt at a private address may hang, or make the browser ask its user. So such a client prefers
@@ -57,6 +60,12 @@ export class Topology extends ManyFields {
   isOnStandby = false;
   /** The cluster of the last node that the client has met, standalone servers and standbys aside. */
   #clusterId: number | undefined;
+  /** The id of the first store that the client has used, and of those to which its tenant has moved. */
+  readonly #storeIds = new Set<string>();
+  /** Whether the client has reached only a new store, which has no id yet. */
+  awaitsStoreId = false;
+  /** The cluster of the last usable node, which may be a standalone server. */
+  #usedClusterId: number | undefined;
 
   constructor(seeds: readonly HostAddress[], isDirect = false, prefersSeeds = false) {
     super();
@@ -99,12 +108,12 @@ export class Topology extends ManyFields {
   }
 
   /**
-   * Whether this node is a foreign server, or a promotion has replaced its cluster. An earlier
-   * timeline at an address of the current primary does not count: that primary was restored.
+   * Whether this node is a foreign server, has another store, or a promotion has replaced its cluster.
+   * An earlier timeline at an address of the current primary does not count: that primary was restored.
    */
   isReplaced(node: SiteState, via: HostAddress): boolean {
     const { timelineStart = Infinity } = node;
-    if (this.isForeignServer(node)) return true;
+    if (this.isForeignServer(node) || this.isOtherStore(node)) return true;
     return timelineStart < (this.#timelineStart ?? 0) && !this.#siteHosts.has(describeHost(via));
   }
 
@@ -112,6 +121,17 @@ export class Topology extends ManyFields {
   isForeignServer({ isStandalone, clusterId }: SiteState): boolean {
     if (isStandalone !== true || this.#addresses.length === 1) return false;
     return (this.#clusterId ?? clusterId) !== clusterId;
+  }
+
+  /**
+   * Whether this node lacks the data that the client has used. Without store ids, as with a server of
+   * release 0.3.0, only a single server that has begun again in an empty folder is recognized.
+   */
+  isOtherStore(node: SiteState & Pick<Welcome, "hasMovedIn">): boolean {
+    const { storeId, isStandalone, clusterId } = node;
+    if (node.hasMovedIn === true) return false;
+    if (storeId !== undefined && this.#storeIds.size > 0) return !this.#storeIds.has(storeId);
+    return isStandalone === true && (this.#usedClusterId ?? clusterId) !== clusterId;
   }
 
   /** Whether only the other hosts can tell if this node is a foreign server (outvote.ts). */
@@ -126,14 +146,17 @@ export class Topology extends ManyFields {
 
   /** Whether requests for the leader may go to this node. */
   isUsable(node: SiteState, via: HostAddress): boolean {
-    return node.isStandby === true ? this.isOnStandby : !this.isReplaced(node, via);
+    if (node.isStandby === true) return this.isOnStandby && !this.isOtherStore(node);
+    return !this.isReplaced(node, via);
   }
 
   /** Records a usable node's site. @returns Whether its timeline replaces a known one. */
   noteSite(node: SiteState, via: HostAddress): boolean {
     const { isStandby, timelineStart } = node;
     if (this.#isAvoided(via)) this.#prefersSeeds = false;
+    this.#noteStore(node);
     if (isStandby === true) return false;
+    this.#usedClusterId = node.clusterId || this.#usedClusterId;
     this.noteCluster(node);
     const before = this.#timelineStart;
     this.#timelineStart = timelineStart ?? before;
@@ -146,6 +169,11 @@ export class Topology extends ManyFields {
     this.isOnStandby = false;
     if (timelineStart !== undefined) this.#siteHosts.add(describeHost(via));
     return isOther && before !== undefined;
+  }
+
+  #noteStore({ storeId }: SiteState): void {
+    if (storeId) this.#storeIds.add(storeId);
+    this.awaitsStoreId = storeId === "";
   }
 
   get leader(): HostAddress | undefined {
@@ -204,7 +232,9 @@ export class Topology extends ManyFields {
    * @returns Whether the presumed leader changed.
    */
   learn(status: ClusterStatus, via: HostAddress): boolean {
-    if (this.#isDirect || !this.isUsable(status, via)) return false;
+    if (!this.isUsable(status, via)) return false;
+    this.#noteStore(status);
+    if (this.#isDirect) return false;
     const isPromoted = this.noteSite(status, via);
     const members = status.members.filter(({ role }) => role !== "joining").slice(0, NODES_MAX);
     const nodeCount = members.length + (status.replicas?.length ?? 0);

@@ -14,5 +14,6 @@ export {
   removeStandaloneNote,
   takeProgramFork,
 } from "./engine/open/server-folder.ts";
+export { StoreId } from "./engine/store-id.ts";
 export { versionOfToken } from "./rows/change-log-rows.ts";
 export { readLeads } from "./rows/lead-table.ts";

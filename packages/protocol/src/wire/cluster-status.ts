@@ -101,6 +101,11 @@ export interface SiteState {
    * its disk looks the same, so a client with several hosts checks it against the others.
    */
   readonly isStandalone?: boolean | undefined;
+  /**
+   * Identifies the node's data. The nodes of a cluster, its standby and its restored copies have the
+   * same id. It is "" while the node has no data, and absent if the server reports none.
+   */
+  readonly storeId?: string | undefined;
   /** The unique id of the cluster. Absent or 0 if the server reports none. */
   readonly clusterId?: number | undefined;
 }
@@ -216,12 +221,13 @@ export interface ClusterMember extends NodeLocation {
 /** The document of an answer to CLUSTER_STATUS. Unknown values are omitted. */
 export function clusterStatusDocument(status: ClusterStatus): DocumentObject {
   const { leaderName, founding, members, replicas, isStandby, timelineStart, ...rest } = status;
-  const { isStandalone, ...known } = rest;
+  const { isStandalone, storeId, ...known } = rest;
   return {
     ...known,
     ...(leaderName === undefined ? {} : { leaderName }),
     ...(isStandby === true ? { isStandby } : {}),
     ...(isStandalone === true ? { isStandalone } : {}),
+    ...(storeId === undefined ? {} : { storeId }),
     ...(timelineStart === undefined ? {} : { timelineStart }),
     ...(replicas === undefined ? {} : { replicas: replicas.map((each) => ({ ...each })) }),
     ...(founding === undefined ? {} : { founding: foundingDocument(founding) }),
@@ -312,6 +318,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     replicas: z.optional(z.array(replicaSchema())),
     isStandby: z.optional(z.boolean()),
     isStandalone: z.optional(z.boolean()),
+    storeId: z.optional(z.string()),
     timelineStart: z.optional(countSchema()),
     preferredRegion: z.optional(z.string()),
     survival: z.optional(survivalSchema()),

@@ -98,6 +98,8 @@ export interface Welcome extends SiteState {
   readonly compression?: CompressionMethod | undefined;
   /** SCRAM's challenge. The connection is not open yet: the client sends another HELLO, with its proof. */
   readonly challenge?: string | undefined;
+  /** Whether the database is a tenant that has moved here, so that its clients knew another store. */
+  readonly hasMovedIn?: boolean | undefined;
   /** With `isStandby`: host and port of the standby's nodes, 16 at most. */
   readonly standbyNodes?: readonly string[] | undefined;
   /** Absent if the client is anonymous to the server. */
@@ -153,6 +155,8 @@ function siteDocument(welcome: Welcome): DocumentObject {
   const { isStandby, standbyNodes = [], timelineStart, isStandalone, clusterId = 0 } = welcome;
   return {
     ...(clusterId === 0 ? {} : { clusterId }),
+    ...(welcome.storeId === undefined ? {} : { storeId: welcome.storeId }),
+    ...(welcome.hasMovedIn === true ? { hasMovedIn: true } : {}),
     ...(isStandalone === true ? { isStandalone } : {}),
     ...(isStandby === true ? { isStandby, standbyNodes: standbyNodes.slice(0, IDS_MAX) } : {}),
     ...(timelineStart === undefined ? {} : { timelineStart }),
@@ -259,6 +263,8 @@ const WELCOME = new MessageSchema<Welcome>("the response to HELLO", HANDSHAKE, (
   compression: ifKnown(z.enum(["fast", "zstd"])),
   isStandby: ifKnown(z.literal(true)),
   isStandalone: ifKnown(z.literal(true)),
+  hasMovedIn: ifKnown(z.literal(true)),
+  storeId: ifKnown(z.string()),
   clusterId: ifKnown(countSchema()),
   leaderAddress: ifKnown(z.string()),
   standbyNodes: idsSchema(),

@@ -54,6 +54,7 @@ import {
   writeGoodbye,
 } from "@kvs/protocol/internal";
 import { type Access } from "../access/access.ts";
+import { type Accounts } from "../accounts/account-view.ts";
 import { type Caller, type Guard, guarded } from "../base/guard.ts";
 import { type ServerLimits } from "../base/server-limits.ts";
 import { type Admission } from "../limits/admission.ts";
@@ -81,6 +82,8 @@ export interface ConnectionHost {
   readonly nodeId: string;
   readonly cluster: NodeRole;
   readonly logins: Logins;
+  /** Absent on a server whose databases are a program's own. */
+  readonly accounts?: Pick<Accounts, "tenants"> | undefined;
   /** Absent during the warm-up, which checks no rights. */
   readonly access?: Pick<Access, "admit" | "replicaFor">;
   /** In the order in which a request passes them. */
@@ -568,7 +571,11 @@ export class ClientConnection extends ManyFields {
     const hasSessions = offersSessions(replica, principal);
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
     const compression = this.#outbox.compression?.choose(hello.compression);
-    const site = siteOf(cluster.status(), hasSessions);
+    const move = this.#host.accounts?.tenants.get(hello.database)?.move;
+    const site = {
+      ...siteOf(cluster.status(), hasSessions),
+      hasMovedIn: move?.phase === "arrived",
+    };
     const agreed = {
       hasSessions,
       takesTraces,
@@ -712,12 +719,17 @@ function silenceError(what: string, ms: number): KvsError {
 
 /** The welcome's facts about the node, so that no client mistakes a standby for the primary. */
 function siteOf(status: ClusterStatus, hasSessions: boolean): Partial<Welcome> {
-  const { isStandby, timelineStart, members, clusterId, isStandalone } = status;
+  const { isStandby, timelineStart, members, clusterId, isStandalone, storeId } = status;
   if (isStandby === true)
-    return { isStandby, timelineStart, standbyNodes: members.map(({ address }) => address) };
+    return {
+      isStandby,
+      timelineStart,
+      storeId,
+      standbyNodes: members.map(({ address }) => address),
+    };
   const isRedirected = hasSessions && status.role !== "leader";
   const leader = isRedirected ? members.find(({ name }) => name === status.leaderName) : undefined;
-  return { timelineStart, clusterId, isStandalone, leaderAddress: leader?.address };
+  return { timelineStart, storeId, clusterId, isStandalone, leaderAddress: leader?.address };
 }
 
 /** A visitor may not open a session, and its client would retry that until the write times out. */

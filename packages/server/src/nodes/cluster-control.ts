@@ -70,6 +70,8 @@ export interface ClusterControl {
   whyNotReady?(): string | undefined;
   /** Whether a member has nearly all that its leader has committed. It may ask the leader. Absent: it has. */
   isCaughtUp?(): Promise<boolean>;
+  /** For health: whether another cluster lists this single server as one of its members. */
+  readonly isClaimed?: boolean;
   /** For health and metrics; absent unless the node is a follower. */
   followerStatus?(): FollowerStatus;
   /** For health and metrics; absent or `undefined` without a continuous backup. */

@@ -182,6 +182,7 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
       commitIndex: 0,
       appliedIndex: 0,
       nextId: 0,
+      storeId: this.follower.accounts.storeId,
       timelineStart: this.follower.history.at(-1)?.forkTs,
       members: [{ ...self, role: "learner", ...unknown }],
     };

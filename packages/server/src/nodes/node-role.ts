@@ -125,6 +125,10 @@ class AnyRole {
     return this.#control.integrity?.whyWithdrawn;
   }
 
+  get isClaimed(): boolean {
+    return this.#control.isClaimed === true;
+  }
+
   onLeadership(listener: () => void): () => void {
     return this.#control.onLeadership?.(listener) ?? (() => undefined);
   }

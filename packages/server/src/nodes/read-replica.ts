@@ -213,6 +213,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
       leaderName: hasLeader ? told.leaderName : undefined,
       members: told.members.map((each) => ({ ...each, isLeader: hasLeader && each.isLeader })),
       replicas: isUntold ? [own] : (listed ?? []),
+      storeId: this.#node.follower.accounts.storeId,
       timelineStart: history.at(-1)?.forkTs,
     };
   }

@@ -145,9 +145,15 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /**
    * Call it as soon as the node's port is open. A single server with a new directory then holds
    * requests back for half a second, in which a cluster that misses it as a member can stop it.
+   *
+   * @param needsLogin Whether the server's clients must log in at present.
    */
-  waitForMembers(): void {
-    this.#deps.members.lostDisk.waitForMembers();
+  waitForMembers(needsLogin: () => boolean): void {
+    this.#deps.members.lostDisk.waitForMembers(needsLogin);
+  }
+
+  get isClaimed(): boolean {
+    return this.#deps.members.lostDisk.isClaimed;
   }
 
   /** The replica's store. */
@@ -291,6 +297,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       ...this.#replicas.status(),
       release: RELEASE,
       dataFormat: this.store.format,
+      storeId: this.#deps.accounts.storeId,
       timing: this.#deps.monitor.timing,
       ...(record !== undefined && { founding: record }),
       ...(survival !== undefined && { survival }),

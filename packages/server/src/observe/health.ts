@@ -61,6 +61,8 @@ export interface HealthReport {
     readonly indexes?: CheckStatus;
     /** Only while the system clock is behind the newest commit: it warns for the first hour. */
     readonly clock?: CheckStatus;
+    /** Only on a single server that another cluster lists as a member: it warns. */
+    readonly membership?: CheckStatus;
   };
   /** The effective election timeout, and how long the latest syncs of the log took. */
   readonly timing?: { readonly election_timeout_ms: number; readonly sync_ms: number };
@@ -88,6 +90,8 @@ export interface HealthFacts {
   readonly isClosing: boolean;
   /** Whether connections or requests are at their limit. */
   readonly isAtLimit: boolean;
+  /** Whether another cluster lists this single server as a member. */
+  readonly isClaimed?: boolean;
   /** Absent without TLS. */
   readonly certificate?: CheckStatus | undefined;
   readonly insecure?: readonly string[];
@@ -140,6 +144,7 @@ function optionalChecks(facts: HealthFacts): Partial<HealthReport["checks"]> {
   const { survival, timing } = facts.cluster;
   return {
     ...(timing && { disk_speed: timing.isDiskSlow ? "warn" : "ok" }),
+    ...(facts.isClaimed === true && { membership: "warn" }),
     ...(certificate && { certificate }),
     ...(audit && { audit: audit.status }),
     ...Object.fromEntries(services.map(({ name, check }) => [name, check])),

@@ -11,7 +11,12 @@ import {
   normalAccountName,
   protocolError,
 } from "@kvs/protocol/internal";
-import { type DatabaseEngine, type FollowedKey, KeyFollower } from "@kvs/query/engine/internal";
+import {
+  type DatabaseEngine,
+  type FollowedKey,
+  KeyFollower,
+  StoreId,
+} from "@kvs/query/engine/internal";
 import { type NodeId } from "@kvs/raft";
 import { type Store } from "@kvs/txn";
 import { AccountRows } from "../accounts/account-rows.ts";
@@ -52,6 +57,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   readonly #listeners = new Set<() => void>();
   #rows = new AccountRows();
   #follower = new KeyFollower(CLUSTER_DATABASE);
+  #storeId: StoreId | undefined;
   #replica: Replica | undefined;
   #isComplete: boolean | undefined;
   /**
@@ -69,6 +75,11 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   /** Sets the replica through which accounts are changed. Call it once, before clients connect. */
   attachReplica(replica: Replica): void {
     this.#replica = replica;
+  }
+
+  /** As in `SiteState`. It is kept here for the same reason as `clusterRows`. */
+  get storeId(): string | undefined {
+    return this.#holder.isWitness ? undefined : this.#storeId?.value;
   }
 
   get hasAccounts(): boolean {
@@ -169,6 +180,7 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     for await (const row of follower.read(store, TurnBudget.of(this.#environment.clock))) {
       if (!rows.take(row)) others.push(row);
     }
+    const storeId = await StoreId.read(this.#environment, store);
     const isListed = others.some((row) => listsMember(row, nodeId));
     // A node that has joined replays the cluster's past first. Its accounts count as complete only once its data list
     // it as a member, which also holds if it restarts during the replay.
@@ -176,12 +188,14 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     return () => {
       this.#rows = rows;
       this.#follower = follower;
+      this.#storeId = storeId;
       this.clusterRows.replace(others);
       this.#changed();
     };
   }
 
   follow(batch: Uint8Array): void {
+    this.#storeId?.follow(batch);
     const changes = this.#follower.changesIn(batch);
     if (changes === undefined) return;
     const taken = changes.filter((change) => this.#rows.take(change));

@@ -222,6 +222,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       slots: this.#slots,
       idleCursors: owners.idleCursors,
       logins: this.#logins,
+      accounts,
       environment,
       nodeId,
       cluster: this.#role,
@@ -449,7 +450,8 @@ export class Server extends ManyFields implements AsyncDisposable {
     const security = { certificate: this.#tlsListener?.status, insecure: this.#openParts() };
     const services = this.#services.flatMap((service) => service.health() ?? []);
     const facts = { nodeId, cluster, isClosing, isAtLimit, audit: this.#audit, services };
-    return reportHealth({ ...facts, ...security }, probes);
+    const { isClaimed } = this.#role;
+    return reportHealth({ ...facts, ...security, isClaimed }, probes);
   }
 
   /** What `GET /metrics` answers, without the metrics of the option `systemMetrics`. */

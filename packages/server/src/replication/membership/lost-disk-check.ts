@@ -8,6 +8,7 @@
  * 2. Anybody may dial and answer, so an unauthenticated claim stops only a server with nothing to
  *    lose: one that has never been written to, or that has not served its new directory yet.
  * 3. A node certificate authenticates the claim, so with required TLS later writes do not matter.
+ *    Neither do they on a server without logins, where whoever can dial may delete all data anyway.
  * 4. A directory that began with data may be a deliberate restore, so it yields only to a cluster
  *    that still has a leader.
  * 5. The verdict is stored, or each restart would serve the empty database for a moment.
@@ -26,6 +27,8 @@ const FIRST_WAIT_MS = 500;
 /** Each dialer is asked at most once in this interval, and at most `ASKED_MAX` of them are. */
 const ASK_MS = 1000;
 const ASKED_MAX = 8;
+/** A claim that was not repeated for this long has ended. */
+const CLAIM_MS = 10_000;
 
 export interface LostDiskCheckDependencies {
   readonly environment: Environment;
@@ -48,7 +51,9 @@ export class LostDiskCheck {
   #askedSinceMs = -Infinity;
   #firstWait: Promise<void> | undefined;
   #refusal: Error | undefined;
-  #hasLogged = false;
+  /** When the node last got a claim that did not stop it. */
+  #claimedMs = -Infinity;
+  #needsLogin = (): boolean => true;
   #isClosed = false;
 
   constructor(deps: LostDiskCheckDependencies) {
@@ -60,8 +65,14 @@ export class LostDiskCheck {
     return this.#deps.file.isFoundedEmpty && this.#isAlone;
   }
 
+  /** As in `ClusterControl`. */
+  get isClaimed(): boolean {
+    return this.#deps.environment.clock.monotonicMs() - this.#claimedMs < CLAIM_MS;
+  }
+
   /** Holds requests back until running members have had time to connect, if the directory is new. */
-  waitForMembers(): void {
+  waitForMembers(needsLogin: () => boolean): void {
+    this.#needsLogin = needsLogin;
     if (!this.#deps.file.isJustFounded || !this.#isAlone) return;
     this.#firstWait ??= sleep(this.#deps.environment.clock, FIRST_WAIT_MS).then(async () => {
       await Promise.all(this.#asked.values());
@@ -113,8 +124,9 @@ export class LostDiskCheck {
       await file.setClaimedBy(address);
       throw this.#refusal;
     }
-    if (this.#hasLogged) return;
-    this.#hasLogged = true;
+    const hasLogged = this.#claimedMs > -Infinity;
+    this.#claimedMs = environment.clock.monotonicMs();
+    if (hasLogged) return;
     const message =
       `this node is running alone, but another cluster lists it as a member (${member.name}, according ` +
       `to ${status.nodeName} at ${address}): writes to this node do not reach that cluster. ` +
@@ -128,7 +140,7 @@ export class LostDiskCheck {
     const { file, arePeersAuthenticated, databases } = this.#deps;
     const hasServed = this.#firstWait === undefined;
     if (!file.isFoundedEmpty) return !hasServed && leaderName !== undefined;
-    if (!hasServed || arePeersAuthenticated) return true;
+    if (!hasServed || arePeersAuthenticated || !this.#needsLogin()) return true;
     try {
       return (await databases()).every((name) => name === CLUSTER_DATABASE);
     } catch (error) {

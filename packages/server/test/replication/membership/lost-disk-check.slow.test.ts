@@ -16,6 +16,7 @@ const LOST = { code: "SERVER_LOST_DATA" };
 /** A single server at the address of n1, which the cluster has lost. */
 interface Impostor {
   readonly node: ReplicatedNode;
+  readonly server: Server;
   readonly failures: unknown[];
   readonly close: () => Promise<void>;
 }
@@ -33,13 +34,17 @@ function openAlone(
   });
 }
 
-async function startAlone(environment: Environment, tls?: NetworkTls): Promise<Impostor> {
+async function startAlone(
+  environment: Environment,
+  tls?: NetworkTls,
+  needsLogin = true,
+): Promise<Impostor> {
   const failures: unknown[] = [];
   const node = await openAlone(environment, failures, tls);
   const parts = { databases: node, clusterControl: node, peers: node, tls };
   const server = await Server.start(environment, { ...parts, host: "n1", insecure: true });
-  node.waitForMembers();
-  return { node, failures, close: () => server.close().then(() => node.close()) };
+  node.waitForMembers(() => needsLogin);
+  return { node, server, failures, close: () => server.close().then(() => node.close()) };
 }
 
 /** Grows n1 to three nodes, and then runs the body in the place of n1's program. */
@@ -101,10 +106,22 @@ test("an emptied first node that nobody has written to stops when the members re
     expect(failures).toMatchObject([LOST]);
   }));
 
-test("an unauthenticated claim does not stop a single server that has data", () =>
+test("an emptied first node without logins that has taken writes stops when the members return", () =>
+  withLostFirstNode(async (environment, world) => {
+    isolate(world);
+    const { node, failures } = await startAlone(environment, undefined, false);
+    await (await node.open("app")).kv.put("a", 1);
+
+    world.simulation.network.heal();
+    await world.until(() => failures.length > 0);
+
+    expect(failures).toMatchObject([LOST]);
+  }));
+
+test("an unauthenticated claim only degrades a single server that has data and needs a login", () =>
   withLostFirstNode(async (environment, world, errors) => {
     isolate(world);
-    const { node, failures } = await startAlone(environment);
+    const { node, server, failures } = await startAlone(environment);
     const { kv } = await node.open("app");
     await kv.put("a", 1);
 
@@ -113,6 +130,12 @@ test("an unauthenticated claim does not stop a single server that has data", () 
     await world.sleep(3000);
 
     expect([await kv.get("a"), failures, errors.length]).toEqual([1, [], 1]);
+    expect(await server.health()).toMatchObject({
+      status: "degraded",
+      checks: { membership: "warn" },
+    });
+    isolate(world);
+    await world.until(async () => (await server.health()).status === "healthy");
   }));
 
 test("a claim with a node certificate stops an emptied first node that has taken writes", () =>
