@@ -18,7 +18,9 @@ export type {
 export type { IndexRow, IndexRows, IndexWrite } from "./postings/index-rows.ts";
 export type {
   BooleanQuery,
+  EachFieldQuery,
   FuzzyQuery,
+  LeafQuery,
   PhraseQuery,
   Query,
   TermSetQuery,

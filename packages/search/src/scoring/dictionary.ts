@@ -94,7 +94,7 @@ export class Dictionary {
   }
 
   /** Whether a document that is not deleted has a term. */
-  async #isLive(entries: TermEntries): Promise<boolean> {
+  async isLive(entries: TermEntries): Promise<boolean> {
     for (const [at, entry] of entries.entries()) {
       if (entry === undefined) continue;
       const { segment, info, deleted } = this.#views[at]!;
@@ -209,7 +209,7 @@ export class Dictionary {
     };
     for (let liveCount = 0; !(await this.#loader.run(findRest)); liveCount = candidates.length) {
       for (const candidate of candidates.splice(liveCount))
-        if (await this.#isLive(candidate.entries)) candidates.push(candidate);
+        if (await this.isLive(candidate.entries)) candidates.push(candidate);
       if (candidates.length > EXPANDED_TERMS_MAX) throw tooManyTerms(query);
     }
     return candidates;
@@ -239,10 +239,16 @@ export class Dictionary {
   async fields(prefix: string, limit: number): Promise<string[]> {
     const names: string[] = [];
     for await (const terms of this.#walk(fieldKey(prefix), () => 0)) {
-      if (!(await this.#isLive(entriesOf(terms)))) continue;
+      if (!(await this.isLive(entriesOf(terms)))) continue;
       if (names.push(decodeText(terms.key.slice(1))) >= limit) break;
     }
     return names;
+  }
+
+  /** The names of the fields that begin with a prefix, in order. Some of them may be only in deleted documents. */
+  async *fieldNames(prefix: string): AsyncGenerator<string, void, undefined> {
+    for await (const terms of this.#walk(fieldKey(prefix), () => 0))
+      yield decodeText(terms.key.slice(1));
   }
 
   /** Stops at each key with a prefix that has more postings than `floor` says, with those of deleted documents. */

@@ -341,11 +341,10 @@ export class IndexSearcher implements Searcher {
 
   async termsOf(root: Query): Promise<(field: string, term: string) => boolean> {
     const tests = new Map<string, ((term: string) => boolean)[]>();
-    const queries = [root];
+    const queries = [await this.#planner.expandFields(root)];
     for (const query of queries) {
-      queries.push(
-        ...clausesOf(query.type === "boolean" ? { ...query, mustNot: undefined } : query),
-      );
+      const sought = query.type === "boolean" ? { ...query, mustNot: undefined } : query;
+      for (const clause of clausesOf(sought)) queries.push(clause);
       if (!("field" in query) || query.type === "exists") continue;
       const { field } = query;
       const anyOf = (terms: readonly string[]): ((term: string) => boolean) =>

@@ -1,7 +1,7 @@
 import { unreachable } from "@kvs/env/internal";
 import type { AnalyzedDocument, AnalyzedField } from "../postings/analyzed-document.ts";
 import { PhraseCounter } from "./phrase.ts";
-import type { BooleanQuery, PhraseQuery, Query } from "./query.ts";
+import type { BooleanQuery, EachFieldQuery, LeafQuery, PhraseQuery, Query } from "./query.ts";
 import { termTestOf } from "./term-sets.ts";
 
 /**
@@ -20,6 +20,8 @@ export function matches(query: Query, document: AnalyzedDocument): boolean {
       return false;
     case "boolean":
       return matchesBoolean(query, document);
+    case "eachField":
+      return matchesAnyField(query, document);
     case "disMax":
       return query.queries.some((clause) => matches(clause, document));
     case "boost":
@@ -30,7 +32,17 @@ export function matches(query: Query, document: AnalyzedDocument): boolean {
   }
 }
 
-function matchesField(query: Extract<Query, { field: string }>, field: AnalyzedField): boolean {
+function matchesAnyField(
+  { prefix, query, weightOf }: EachFieldQuery,
+  document: AnalyzedDocument,
+): boolean {
+  return document.fields
+    .filter(({ name }) => name.startsWith(prefix))
+    .map(({ name }) => name.slice(prefix.length))
+    .some((suffix) => weightOf(suffix) !== undefined && matches(inField(query, suffix), document));
+}
+
+function matchesField(query: LeafQuery, field: AnalyzedField): boolean {
   if (query.type === "exists") return true;
   if (query.type === "term") return field.terms.includes(query.term);
   if (query.type === "phrase") return matchesPhrase(query, field);
@@ -78,4 +90,25 @@ export function clausesOf(query: Query): readonly Query[] {
   }
   if (query.type === "disMax") return query.queries;
   return "query" in query ? [query.query] : [];
+}
+
+/** A copy of a query in which each clause is replaced. A query without clauses stays the same object. */
+export function withClauses(query: Query, replace: (clause: Query) => Query): Query {
+  if (query.type === "boolean") {
+    const [must, should, filter, mustNot] = [
+      query.must,
+      query.should,
+      query.filter,
+      query.mustNot,
+    ].map((clauses) => clauses?.map(replace));
+    return { ...query, must, should, filter, mustNot };
+  }
+  if (query.type === "disMax") return { ...query, queries: query.queries.map(replace) };
+  return "query" in query ? { ...query, query: replace(query.query) } : query;
+}
+
+/** The copy of `EachFieldQuery.query` for one field. */
+export function inField(query: Query, suffix: string): Query {
+  if ("field" in query) return { ...query, field: query.field + suffix };
+  return withClauses(query, (clause) => inField(clause, suffix));
 }

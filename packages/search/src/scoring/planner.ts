@@ -6,10 +6,18 @@ import { PostingsCursor } from "../postings/postings-cursor.ts";
 import { encodeText, fieldKey, termKeys } from "../postings/term-key.ts";
 import { Bm25, type FieldScores } from "./bm25.ts";
 import type { Dictionary, Ordinals, SimilarTerm, TermEntries } from "./dictionary.ts";
+import { FieldExpansion } from "./field-expansion.ts";
 import type { FixedStatistics } from "./fixed-statistics.ts";
 import { clausesOf, minimumOf } from "./matches.ts";
 import { PhraseCounter, PhraseScorer } from "./phrase.ts";
-import type { BooleanQuery, FuzzyQuery, PhraseQuery, Query, TermSetQuery } from "./query.ts";
+import type {
+  BooleanQuery,
+  FuzzyQuery,
+  LeafQuery,
+  PhraseQuery,
+  Query,
+  TermSetQuery,
+} from "./query.ts";
 import {
   AllScorer,
   AnyScorer,
@@ -19,7 +27,7 @@ import {
   TermScorer,
 } from "./scorers.ts";
 
-/** The most leaves of a query. Each term of a phrase counts as one. */
+/** The most leaves of a query. Each term of a phrase counts as one, and `eachField` as one field. */
 const CLAUSES_MAX = 1024;
 const DEPTH_MAX = 256;
 /** The most terms that the fuzzy clauses of a query may stand for together, since each is scored by itself. */
@@ -51,16 +59,36 @@ export class Planner {
   readonly #sources: PlannerSources;
   readonly #expanded = new WeakMap<TermSetQuery | FuzzyQuery, readonly Ordinals[]>();
   readonly #similar = new WeakMap<FuzzyQuery, readonly SimilarTerm[]>();
+  readonly #fields: FieldExpansion;
   #fuzzyTerms = 0;
 
   constructor(sources: PlannerSources) {
     this.#sources = sources;
+    this.#fields = new FieldExpansion(sources.dictionary, (leaf) => this.#occurs(leaf));
   }
 
-  plan(query: Query, isScored: boolean): Promise<Plan> {
-    checkSize(query);
+  async plan(query: Query, isScored: boolean): Promise<Plan> {
+    const expanded = await this.expandFields(query);
     this.#fuzzyTerms = 0;
-    return this.#plan(query, isScored ? 1 : 0);
+    return this.#plan(expanded, isScored ? 1 : 0);
+  }
+
+  /** The same query without `eachField`. */
+  expandFields(query: Query): Promise<Query> {
+    checkSize(query);
+    return this.#fields.expand(query);
+  }
+
+  async #occurs(leaf: LeafQuery): Promise<boolean> {
+    const { dictionary } = this.#sources;
+    const { field } = leaf;
+    if (leaf.type === "exists") return dictionary.isLive(await dictionary.find(fieldKey(field)));
+    if (leaf.type === "fuzzy") return (await this.similar(leaf)).length > 0;
+    if (leaf.type !== "term" && leaf.type !== "phrase")
+      return (await this.#ordinalsOf(leaf)).some((ordinals) => ordinals.matcher() !== undefined);
+    for (const term of leaf.type === "term" ? [leaf.term] : leaf.terms)
+      if (await dictionary.isLive(await this.#entriesOf(field, term))) return true;
+    return false;
   }
 
   async similar(query: FuzzyQuery): Promise<readonly SimilarTerm[]> {
@@ -73,6 +101,7 @@ export class Planner {
 
   async #plan(query: Query, boost: number): Promise<Plan> {
     if ("field" in query) return this.#leaf(query, boost);
+    assert(query.type !== "eachField", "fields are expanded before a query is planned");
     switch (query.type) {
       case "all":
         return (at) =>
@@ -129,7 +158,7 @@ export class Planner {
     };
   }
 
-  async #leaf(query: Extract<Query, { field: string }>, boost: number): Promise<Plan> {
+  async #leaf(query: LeafQuery, boost: number): Promise<Plan> {
     const { dictionary } = this.#sources;
     if (query.type === "term") return this.#term(query.field, query.term, boost);
     if (query.type === "phrase") return this.#phrase(query, boost);
@@ -138,22 +167,25 @@ export class Planner {
       const entries = await dictionary.find(fieldKey(query.field));
       return (at) => constant(this.#postings(entries, at), boost);
     }
-    return this.#termSet(query, boost);
+    return constantPlan(await this.#ordinalsOf(query), boost);
   }
 
   /** @param clause The one that stands for these terms, under which their documents are kept. */
-  async #termSet(
+  async #ordinalsOf(
     terms: TermSetQuery,
-    score: number,
     clause: TermSetQuery | FuzzyQuery = terms,
-  ): Promise<Plan> {
+  ): Promise<readonly Ordinals[]> {
     const found = this.#expanded.get(clause) ?? (await this.#sources.dictionary.expand(terms));
     this.#expanded.set(clause, found);
-    return (at) => constant(found[at]!.matcher(), score);
+    return found;
+  }
+
+  #entriesOf(field: string, term: string): Promise<TermEntries> {
+    return this.#sources.dictionary.find(termKeys(field) + encodeText(term));
   }
 
   async #term(field: string, term: string, boost: number): Promise<Plan> {
-    const entries = await this.#sources.dictionary.find(termKeys(field) + encodeText(term));
+    const entries = await this.#entriesOf(field, term);
     return this.#scored(entries, await this.#bm25(field, [term], [entries], boost));
   }
 
@@ -162,8 +194,7 @@ export class Planner {
     if (terms.length === 0) return () => undefined;
     if (terms.length === 1) return this.#term(field, terms[0]!, boost);
     const found: TermEntries[] = [];
-    for (const term of terms)
-      found.push(await this.#sources.dictionary.find(termKeys(field) + encodeText(term)));
+    for (const term of terms) found.push(await this.#entriesOf(field, term));
     const bm25 = await this.#bm25(field, terms, found, boost);
     const counter = new PhraseCounter(query);
     return (at) => {
@@ -199,7 +230,7 @@ export class Planner {
       const share = UNSCORED_TERMS_SHARE * Math.max(0, least);
       const { weight } = scores.score(boost * share, idf);
       const set: TermSetQuery = { type: "terms", field: query.field, terms: rest };
-      plans.push(await this.#termSet(set, weight, query));
+      plans.push(constantPlan(await this.#ordinalsOf(set, query), weight));
     }
     return anyOf(plans, 1, 1);
   }
@@ -243,6 +274,10 @@ function boosted(boost: number, factor: number): number {
 
 function constant(matcher: Matcher | undefined, score: number): Scorer | undefined {
   return matcher && new ConstantScorer(matcher, score);
+}
+
+function constantPlan(found: readonly Ordinals[], score: number): Plan {
+  return (at) => constant(found[at]!.matcher(), score);
 }
 
 function anyOf(plans: readonly Plan[], minimum: number, share: number): Plan {

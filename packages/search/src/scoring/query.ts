@@ -4,12 +4,8 @@
  * Scores are Lucene's. `term`, `phrase` and `fuzzy` score by BM25, and every other leaf scores 1.
  */
 export type Query =
-  | { readonly type: "term"; readonly field: string; readonly term: string }
-  | PhraseQuery
-  | FuzzyQuery
-  | TermSetQuery
-  /** The documents that have the field, even without terms. */
-  | { readonly type: "exists"; readonly field: string }
+  | LeafQuery
+  | EachFieldQuery
   | { readonly type: "all" }
   | { readonly type: "none" }
   | BooleanQuery
@@ -19,6 +15,28 @@ export type Query =
   | { readonly type: "boost"; readonly query: Query; readonly boost: number }
   /** Replaces the score by `score`, which is at least 0. */
   | { readonly type: "constant"; readonly query: Query; readonly score: number };
+
+/** A query for the terms of one field. */
+export type LeafQuery =
+  | { readonly type: "term"; readonly field: string; readonly term: string }
+  | PhraseQuery
+  | FuzzyQuery
+  | TermSetQuery
+  /** The documents that have the field, even without terms. */
+  | { readonly type: "exists"; readonly field: string };
+
+/** Matches if `query` does for any field whose name begins with `prefix`. The score is the sum over those fields. */
+export interface EachFieldQuery {
+  readonly type: "eachField";
+  readonly prefix: string;
+  /**
+   * For each field, the rest of its name is appended to the `field` of every leaf. The query must match only documents that one
+   * of its leaves matches, and must not contain another `eachField`.
+   */
+  readonly query: Query;
+  /** The factor of the scores of the field whose name has this rest. `undefined` leaves the field out. */
+  readonly weightOf: (suffix: string) => number | undefined;
+}
 
 export interface PhraseQuery {
   readonly type: "phrase";

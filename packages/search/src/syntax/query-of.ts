@@ -19,6 +19,8 @@ import {
 export interface QueryScope {
   /** The fields of text that a name stands for; those of `undefined` are the default. */
   fieldsOf(name: string | undefined): readonly TextField[];
+  /** Replaces the query of a clause in one field, for example by an `eachField`. */
+  queryIn?(field: TextField, query: Query): Query;
   /** Compiles a regular expression that must match a whole term. Without it, such a clause matches nothing. */
   regexpQuery?(field: string, pattern: string): Query;
   /** What else a clause matches, such as the numbers of a range. */
@@ -76,11 +78,10 @@ class Builder {
     if (clause.type === "boost") return weighted(this.build(clause.clause), clause.boost);
     if (clause.type === "group") return this.#group(clause);
     const seeksStopWords = this.#sought === "stopWords" && this.#exclusions === 0;
-    const queries = this.#scope
-      .fieldsOf(clause.field)
-      .map((field) =>
-        seeksStopWords ? this.#stopWords(clause, field) : this.#leaf(clause, field),
-      );
+    const queries = this.#scope.fieldsOf(clause.field).map((field) => {
+      const query = seeksStopWords ? this.#stopWords(clause, field) : this.#leaf(clause, field);
+      return query && (this.#scope.queryIn?.(field, query) ?? query);
+    });
     const { termsMax = Infinity } = this.#options;
     this.#termCount += queries.filter((query) => query !== undefined).length;
     if (this.#termCount > termsMax) throw tooManyClauses(termsMax);

@@ -31,6 +31,7 @@ export function naiveScores(query: Query, documents: readonly AnalyzedDocument[]
       },
     );
   }
+  if (query.type === "eachField") throw new Error("the model must not draw eachField");
   if (!("query" in query)) return documents.map(() => (query.type === "all" ? 1 : undefined));
   return naiveScores(query.query, documents).map((score) => {
     if (score === undefined) return undefined;

@@ -55,8 +55,6 @@ const RUN_START = new RegExp(`^[${SOUTHEAST_ASIAN}]*`, "u");
 
 /** The typed text as the analyzer of one field splits it. */
 interface Sought {
-  readonly path: string;
-  readonly analyzer: Analyzer;
   /** The finished words. */
   readonly head: string;
   /** The end of `head` that belongs to the last word, in a script whose words the analyzer does not know. */
@@ -65,10 +63,7 @@ interface Sought {
   readonly prefix: string;
 }
 
-function soughtIn(
-  { path, mapping: { analyzer } }: PathField,
-  { typed, isWhole }: Completion,
-): Sought {
+function soughtIn(analyzer: Analyzer, { typed, isWhole }: Completion): Sought {
   const last = lastWordOf(analyzer, typed);
   // Punctuation ends a word, but not a text. The stop words of a custom analyzer give no token.
   const { start, end } =
@@ -77,8 +72,6 @@ function soughtIn(
       : { start: typed.search(/[\p{L}\p{N}\p{M}]*$/u), end: typed.length };
   const isJoined = analyzer.isNative === true && !isWhole;
   return {
-    path,
-    analyzer,
     head: typed.slice(0, start),
     joined: isJoined ? typed.slice(UNSPACED_END.exec(typed)?.index ?? start, start) : "",
     prefix: analyzer.normalize(typed.slice(start, end)),
@@ -88,23 +81,23 @@ function soughtIn(
 /** Gathers completions from the documents that the search finds. */
 export class Completions {
   readonly #completion: Completion;
-  readonly #fields: readonly Sought[];
+  readonly #sought = new Map<Analyzer, Sought>();
   /** In how many documents each one is. */
   readonly #counts = new Map<string, number>();
 
-  constructor(completion: Completion, fields: readonly PathField[]) {
+  constructor(completion: Completion) {
     this.#completion = completion;
-    // A longer text has no completion that could be shown.
-    const isShown = completion.typed.length <= SHOWN_CHARACTERS_MAX;
-    this.#fields = isShown ? fields.map((field) => soughtIn(field, completion)) : [];
   }
 
-  async add(document: DocumentValues, turns: Turns): Promise<void> {
+  /** @param fields The searched fields that the document has. */
+  async add(document: DocumentValues, fields: readonly PathField[], turns: Turns): Promise<void> {
+    // A longer text has no completion that could be shown.
+    if (this.#completion.typed.length > SHOWN_CHARACTERS_MAX) return;
     const found = new Set<string>();
     for (const end of [TEXT_START_CHARACTERS, Infinity]) {
-      for (const field of this.#fields)
-        for (const text of document.paths.get(field.path)?.texts ?? [])
-          await inTurns(this.#addText(found, field, text.slice(0, end)), turns);
+      for (const { path, mapping } of fields)
+        for (const text of document.paths.get(path)!.texts)
+          await inTurns(this.#addText(found, mapping.analyzer, text.slice(0, end)), turns);
       if (found.size > 0 || document.characters <= TEXT_START_CHARACTERS) break;
     }
     for (const text of found) this.#counts.set(text, (this.#counts.get(text) ?? 0) + 1);
@@ -120,8 +113,10 @@ export class Completions {
     return { completions: completions.map(([text, count]) => ({ text, count })) };
   }
 
-  #addText(found: Set<string>, field: Sought, text: string): Sliced<number> {
-    const { analyzer, head, joined, prefix } = field;
+  #addText(found: Set<string>, analyzer: Analyzer, text: string): Sliced<number> {
+    const sought = this.#sought.get(analyzer) ?? soughtIn(analyzer, this.#completion);
+    this.#sought.set(analyzer, sought);
+    const { head, joined, prefix } = sought;
     const { isWhole } = this.#completion;
     const add: TokenSink = (_term, _position, start, end) => {
       const word = text.slice(start, end).toWellFormed();

@@ -31,33 +31,33 @@ export function parseHighlighting(stage: Options): Highlighting | undefined {
 /** Highlights the documents of one search. */
 export class Highlighter {
   readonly #options: Highlighting;
-  readonly #fields: readonly PathField[];
+  readonly #translation: Translation;
   readonly #isSought: (field: string, term: string) => boolean;
 
   /** @param isSought As `Searcher.termsOf` gives it. */
   constructor(
     options: Highlighting,
-    { paths, searched }: Translation,
+    translation: Translation,
     isSought: (field: string, term: string) => boolean,
   ) {
+    const { paths } = translation;
     for (const { text, isWildcard } of options.paths ?? [])
       if (!isWildcard && paths.mappingAt(text)?.texts[0] === undefined)
         throw paths.unindexed(options.at, text, "string");
     this.#options = options;
-    this.#fields = [...searched.values()].filter(
-      ({ path }) => options.paths?.some((pattern) => fitsPattern(pattern, path)) ?? true,
-    );
+    this.#translation = translation;
     this.#isSought = isSought;
   }
 
   /** What `{$meta: "searchHighlights"}` gives. Of several fields of one path, the first that has a hit is shown. */
   async highlightsOf(document: DocumentValues, turns: Turns): Promise<DocumentValue> {
-    const { maxCharsToExamine, maxNumPassages } = this.#options;
+    const { paths, maxCharsToExamine, maxNumPassages } = this.#options;
     const all: Highlight[] = [];
-    for (const field of this.#fields) {
+    for (const field of this.#translation.searchedIn(document)) {
       const { path } = field;
-      const texts = document.paths.get(path)?.texts;
-      if (texts === undefined || all.some((each) => each.path === path)) continue;
+      const isWanted = paths?.some((pattern) => fitsPattern(pattern, path)) ?? true;
+      if (!isWanted || all.some((each) => each.path === path)) continue;
+      const { texts } = document.paths.get(path)!;
       const request = { path, texts, maxCharsToExamine, maxNumPassages, ...this.#hitsIn(field) };
       all.push(...(await inTurns(highlightInSlices(request), turns)));
     }

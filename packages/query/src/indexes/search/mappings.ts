@@ -54,12 +54,19 @@ export interface Mappings {
   readonly root: Mapping;
   /** Those that the definition names. */
   readonly paths: readonly string[];
-  /** Whether documents can add paths. */
-  readonly isDynamic: boolean;
+  /** The objects to which documents can add paths. */
+  readonly dynamicObjects: readonly DynamicObject[];
   /** The highest cost of any text: the sum of `cost` over all that a path makes of it. */
   readonly costMax: number;
   /** What `returnStoredSource` gives of a document. */
   readonly storedSource: Projection | undefined;
+}
+
+export interface DynamicObject {
+  /** Its path with a dot after it; empty for the whole document. */
+  readonly prefix: string;
+  /** The mapping of the members that the definition does not name. */
+  readonly dynamic: Mapping;
 }
 
 /** The most paths that a definition names, and that dynamic mappings find in one document. */
@@ -100,12 +107,12 @@ export function compileMappings(definition: DocumentValue, analyzerVersion: numb
   const mappings = options.object("mappings") ?? options.missing("mappings");
   const reader = new MappingReader(options, analyzerVersion);
   const members = reader.document(mappings.only(["dynamic", "fields"]), "");
-  const { paths, isDynamic, costMax } = reader;
+  const { paths, dynamicObjects, costMax } = reader;
   const root = { texts: [], values: new Set<ValueType>(), ...members };
   return {
     root,
     paths,
-    isDynamic,
+    dynamicObjects,
     costMax,
     storedSource: storedSourceOf(options),
   };
@@ -131,7 +138,7 @@ type Draft = { -readonly [Name in keyof Mapping]: Mapping[Name] } & {
 
 class MappingReader {
   readonly paths: string[] = [];
-  isDynamic = false;
+  readonly dynamicObjects: DynamicObject[] = [];
   costMax = 1;
   readonly #definition: Options;
   readonly #version: number;
@@ -181,7 +188,7 @@ class MappingReader {
       fields.set(name, this.#field(given!.objects(name), path));
     }
     const dynamic = this.#dynamic(options);
-    this.isDynamic ||= dynamic !== undefined;
+    if (dynamic !== undefined) this.dynamicObjects.push({ prefix, dynamic });
     for (const { texts } of dynamic === undefined
       ? fields.values()
       : [...fields.values(), dynamic]) {

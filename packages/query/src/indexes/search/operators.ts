@@ -104,29 +104,24 @@ export class Translation {
   readonly query: Query;
   readonly index: SearchIndex;
   readonly paths: SearchPaths;
-  /** The fields of text that it searches, by their names. */
-  readonly searched: Map<string, PathField> = new Map();
   readonly nearness: Nearness[] = [];
   /** The names in `doesNotAffect`. Each of these facets counts the matches of a translation of its own. */
   readonly unaffectedFacets: Set<string> = new Set();
   readonly #facet: string | undefined;
+  /** The fields of text that it searches: the named ones by their names, and the dynamic ones. */
+  readonly #searched = new Map<string, PathField>();
+  readonly #dynamicFields = new Set<PathField>();
   readonly #regexps = new Map<string, (field: string) => Query>();
 
   /**
    * @param holder Has one operator, and perhaps other options. Without it, every document matches.
-   * @param foundPaths Those that wildcards find in a dynamic mapping.
    * @param facet Leaves out the operators that do not affect the facet of this name.
    * @throws {KvsError} `QUERY_…`.
    */
-  constructor(
-    holder: Options | undefined,
-    index: SearchIndex,
-    foundPaths: readonly string[],
-    facet?: string,
-  ) {
+  constructor(holder: Options | undefined, index: SearchIndex, facet?: string) {
     this.index = index;
     this.#facet = facet;
-    this.paths = new SearchPaths(index, foundPaths);
+    this.paths = new SearchPaths(index);
     const share = { factor: 1, isRequired: true };
     this.query = holder === undefined ? { type: "all" } : this.translate(holder, share);
   }
@@ -158,15 +153,35 @@ export class Translation {
   ): Query | undefined {
     const texts = options.texts("query") ?? options.missing("query");
     return anyOf(
-      texts.flatMap((each) => this.use(fields, each.length).map((field) => make(field, each))),
+      texts.flatMap((each) =>
+        this.use(fields, each.length).map((field) => {
+          const query = make(field, each);
+          return query && this.paths.queryIn(field, query);
+        }),
+      ),
     );
   }
 
   /** Notes that a text of this length is searched for in these fields. */
   use(fields: readonly PathField[], characters: number): readonly PathField[] {
     this.paths.charge(fields.length * (characters + TEXT_WORK));
-    for (const field of fields) this.searched.set(field.name, field);
+    for (const field of fields) {
+      if (field.covers === undefined) this.#searched.set(field.name, field);
+      else this.#dynamicFields.add(field);
+    }
     return fields;
+  }
+
+  /** The fields of text that it searches, among those that a document has. */
+  searchedIn(document: DocumentValues): PathField[] {
+    const fields = new Map(this.#searched);
+    const paths = this.#dynamicFields.size === 0 ? [] : [...document.paths.keys()].toSorted();
+    for (const path of paths) {
+      const dynamic = this.#dynamicFields.values().find(({ covers }) => covers!(path));
+      const field = dynamic && this.paths.field(path, dynamic.mapping);
+      if (field !== undefined) fields.set(field.name, field);
+    }
+    return [...fields.values()].filter(({ path }) => document.paths.has(path));
   }
 
   regexp(options: Options, field: string, pattern: string): Query {
@@ -369,14 +384,17 @@ function regex(options: Options, translation: Translation): Query | undefined {
 function patternFields(options: Options, translation: Translation): PathField[] {
   const fields = translation.stringFields(options);
   if (options.flag("allowAnalyzedField") === true) return fields;
-  const analyzed = fields.find(
+  // A wildcard that finds named fields may be meant for only those.
+  const named = fields.filter(({ covers }) => covers === undefined);
+  const analyzed = (named.length > 0 ? named : fields).find(
     ({ mapping }) =>
       mapping.analyzer.isNative === true || /^lucene\.(?!keyword$)/u.test(mapping.analyzerName),
   );
   if (analyzed === undefined) return fields;
+  const path = analyzed.covers === undefined ? analyzed.path : `${analyzed.path}*`;
   throw options.error(
     "path",
-    `${showValue(analyzed.path)} is analyzed, so the pattern would be compared with single words; ` +
+    `${showValue(path)} is analyzed, so the pattern would be compared with single words; ` +
       "set allowAnalyzedField: true, or index it with lucene.keyword",
   );
 }
@@ -395,6 +413,7 @@ function queryString(options: Options, translation: Translation): Query {
   };
   const scope: QueryScope = {
     fieldsOf: (name) => translation.use(fieldsOf(name), 0),
+    queryIn: (field: PathField, query) => paths.queryIn(field, query),
     regexpQuery: (field, pattern) => translation.regexp(options, field, pattern),
     otherQuery: (clause) => {
       const path = clause.field ?? "*";
@@ -426,10 +445,15 @@ function searchBox(options: Options, translation: Translation): Query {
     const message = `the text of a search must have at most ${BOX_CHARACTERS_MAX} characters, but has ${typed.length}`;
     throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
   }
-  const fields = translation.use(translation.paths.stringFields(options, "path"), typed.length);
+  const { paths } = translation;
+  const fields = translation.use(paths.stringFields(options, "path"), typed.length);
   const clause = parseSearchBox(typed, { match, prefix: options.flag("prefix") });
   const typos = options.flag("fuzzy");
-  return queryOf(clause, { fieldsOf: () => fields }, { match, typos, termsMax: TERMS_MAX });
+  const scope: QueryScope = {
+    fieldsOf: () => fields,
+    queryIn: (field: PathField, query) => paths.queryIn(field, query),
+  };
+  return queryOf(clause, scope, { match, typos, termsMax: TERMS_MAX });
 }
 
 function moreLikeThis(options: Options, translation: Translation): Query | undefined {
@@ -541,8 +565,6 @@ function exists(options: Options, { paths }: Translation): Query {
   const path = options.text("path") ?? options.missing("path");
   const mapping = paths.mappingAt(path);
   if (mapping === undefined) throw paths.unindexed(`${options.at}.path`, path);
-  const should = paths
-    .fieldNamesWithin(path, mapping)
-    .map((field): Query => ({ type: "exists", field }));
+  const should = paths.existsQueries(path, mapping);
   return { type: "constant", query: { type: "boolean", should }, score: 1 };
 }

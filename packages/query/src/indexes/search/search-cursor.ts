@@ -2,7 +2,7 @@
  * One run of `$search` or `$searchMeta`.
  *
  * 1. The operator is translated into a query of terms, and the index is opened with its pending documents. For a
- *    ruled caller, the index is narrowed to the documents that the rule shows, with their own statistics and paths.
+ *    ruled caller, the index is narrowed to the documents that the rule shows, with their own statistics.
  * 2. `Ranking` gives the ids of the matches in order. Counts, facets and sorts need no documents either.
  * 3. Only the documents that are returned are read, and those that a `filter` must test.
  */
@@ -31,7 +31,7 @@ import { Translation } from "./operators.ts";
 import { type Place, type Tokens, openTokens } from "./order.ts";
 import { Ranking } from "./ranking.ts";
 import { DocumentValues, VALUE, analyze } from "./search-document.ts";
-import { type SearchIndex, foundPathsOf, openSearcher, sharedPathsOf } from "./search-index.ts";
+import { type SearchIndex, openSearcher } from "./search-index.ts";
 import type { SearchStage } from "./search-stage.ts";
 
 const BATCH_DOCUMENTS_MAX = 128;
@@ -49,7 +49,7 @@ export async function openSearch(
 ): Promise<RankedCursor> {
   const { view, turns, filter } = context;
   const rule = filter?.rule;
-  let translation = new Translation(stage.holder, index, []);
+  const translation = new Translation(stage.holder, index);
   checkPaths(stage, translation);
   const tokens = await openTokens(stage.options, stage.order, context);
   const packed = await openPacked(view, index, {
@@ -64,15 +64,10 @@ export async function openSearch(
   const whole = await openSearcher(index, packed, turns, tokens?.statistics);
   const searcher =
     rule === undefined ? whole : await whole.subset(rule.visibleIds(), rule.cacheKey());
-  let foundPaths: readonly string[] = [];
-  if (translation.paths.dependsOnDocuments) {
-    foundPaths = await (rule === undefined ? sharedPathsOf(packed, whole) : foundPathsOf(searcher));
-    translation = new Translation(stage.holder, index, foundPaths);
-  }
   const highlighter = await highlighterOf(stage, translation, searcher, context);
   const { narrowed, query, isFiltered } = await applyFilter(context, searcher, translation);
   const queryOfFacet = (name: string): Query =>
-    narrowed(new Translation(stage.holder, index, foundPaths, name));
+    narrowed(new Translation(stage.holder, index, name));
   const search = { stage, translation, query, queryOfFacet, packed, searcher, highlighter };
   return new SearchCursor({ ...search, tokens, isFiltered }, context);
 }
@@ -126,17 +121,14 @@ function checkPaths(
     );
 }
 
-/** The predicate of a serializable search. A wildcard also finds the paths that only the written document has. */
+/** The predicate of a serializable search. */
 function wouldMatch(stage: SearchStage, translation: Translation, members: AnyDocument): boolean {
   const { index, query, paths } = translation;
   if (widerFacetsOf(stage, translation).length > 0) return true;
   const values = new DocumentValues(index.mappings.root, members);
   if (values.characters > PREDICATE_CHARACTERS_MAX) return true;
-  const document = atOnce(analyze(values));
-  if (matches(widened(query), document)) return true;
-  if (!paths.dependsOnDocuments) return false;
-  const own = [...values.paths.keys()];
-  return matches(widened(new Translation(stage.holder, index, own).query), document);
+  if (paths.hasDynamicFields && !paths.canRepeat(values.paths.size)) return true;
+  return matches(widened(query), atOnce(analyze(values)));
 }
 
 /**
@@ -147,7 +139,7 @@ function widened(query: Query, isExcluded = false): Query {
   const each = (queries: readonly Query[] | undefined, isNegated = false): Query[] =>
     (queries ?? []).map((clause) => widened(clause, isExcluded !== isNegated));
   if (query.type === "fuzzy") return isExcluded ? { type: "none" } : query;
-  if ("query" in query) return widened(query.query, isExcluded);
+  if ("query" in query) return { ...query, query: widened(query.query, isExcluded) };
   if (query.type === "disMax") return { ...query, queries: each(query.queries) };
   if (query.type !== "boolean") return query;
   const { must, should, filter, mustNot } = query;
@@ -350,14 +342,13 @@ class SearchCursor implements RankedCursor {
   }
 
   async #complete(completion: Completion): Promise<DocumentValue> {
-    const completions = new Completions(completion, [
-      ...this.#search.translation.searched.values(),
-    ]);
+    const completions = new Completions(completion);
+    const add = (values: DocumentValues): Promise<void> =>
+      completions.add(values, this.#search.translation.searchedIn(values), this.#context.turns);
     while (this.#missing > 0) {
       const found = await this.#nextFound();
       if (found === undefined) break;
-      for (const [, document] of found)
-        await this.#withValues(document, (values) => completions.add(values, this.#context.turns));
+      for (const [, document] of found) await this.#withValues(document, add);
     }
     return completions.result();
   }
@@ -402,6 +393,7 @@ class SearchCursor implements RankedCursor {
 /** A query much as Lucene prints it, but without its terms: explanations reach logs. */
 function shapeOf(query: Query): string {
   if ("field" in query) return `${query.type}(${query.field})`;
+  if (query.type === "eachField") return `eachField(${shapeOf(query.query)})`;
   if (query.type === "boost") return `${shapeOf(query.query)}^${query.boost}`;
   if (query.type === "constant") return `${shapeOf(query.query)}^=${query.score}`;
   if (query.type === "disMax") return `(${query.queries.map(shapeOf).join(" | ")})`;

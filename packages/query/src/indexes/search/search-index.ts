@@ -11,7 +11,6 @@ import {
   PendingDocuments,
   type Searcher,
 } from "@kvs/search";
-import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import { refused } from "../index-keys.ts";
 import type { IndexBase, IndexLayout } from "../index-kind.ts";
@@ -26,7 +25,7 @@ import type {
 } from "../packed/packing.ts";
 import { type Mappings, compileMappings } from "./mappings.ts";
 import { DocumentValues, FieldBuilder, analyze } from "./search-document.ts";
-import { pathsOf, weightsOf } from "./search-paths.ts";
+import { weightsOf } from "./search-paths.ts";
 
 /** A compiled search index. */
 export interface SearchIndex extends PackedIndex<AnalyzedDocument> {
@@ -41,8 +40,6 @@ const SLICE = { documents: 8192, bytes: 4 << 20 };
 /** About what a term with its position, and a field, take in memory. Frequent terms share their strings. */
 const TERM_BYTES = 40;
 const FIELD_BYTES = 256;
-/** The index keeps no table of its fields, so only a query that lists them has to bound their number. */
-const FOUND_FIELDS_MAX = 20_000;
 const CHECK_CACHE_BYTES: number = 4 << 20;
 
 export function compileSearchIndex(base: IndexBase): SearchIndex {
@@ -75,11 +72,11 @@ function packingOf(
   mappings: Mappings,
   inverted: SearchIndex["inverted"],
 ): Packing<AnalyzedDocument> {
-  const { root, costMax, isDynamic } = mappings;
+  const { root, costMax, dynamicObjects } = mappings;
   return {
     slice: { documents: SLICE.documents, bytes: Math.ceil(SLICE.bytes / costMax) },
     // The definition has then named every path, and a short document has too few characters to reach their limit.
-    acceptsShort: !isDynamic && costMax === 1,
+    acceptsShort: dynamicObjects.length === 0 && costMax === 1,
     validate(members) {
       const { problem } = new DocumentValues(root, members);
       if (problem !== undefined) throw refused(layout, members, problem, 2);
@@ -130,7 +127,6 @@ async function check(mappings: Mappings, context: CheckContext): Promise<CheckRe
 /** What the queries of one set of pending documents share. */
 interface Memo {
   pending?: Promise<PendingDocuments>;
-  paths?: readonly string[];
 }
 
 /** Searches the packed and the pending documents together. */
@@ -159,24 +155,6 @@ async function invertPending(
     return { id, document: isHeld ? documents[next++]!.derived : undefined };
   });
   return (memo.pending = view.asStep(() => PendingDocuments.of(changes, turns)));
-}
-
-/** As `foundPathsOf`, for a searcher of all documents of a view. The queries of that view share the result. */
-export async function sharedPathsOf(
-  view: PackedView<AnalyzedDocument>,
-  searcher: Searcher,
-): Promise<readonly string[]> {
-  return (memoOf(view).paths ??= await foundPathsOf(searcher));
-}
-
-/** All paths that the documents of a searcher have. @throws {KvsError} `QUERY_TOO_LARGE`. */
-export async function foundPathsOf(searcher: Searcher): Promise<readonly string[]> {
-  const names = await searcher.fields("", FOUND_FIELDS_MAX + 1);
-  if (names.length <= FOUND_FIELDS_MAX) return pathsOf(names);
-  const message =
-    `the dynamic mapping has indexed more than ${FOUND_FIELDS_MAX} fields, which is too many for a wildcard ` +
-    "path; list the paths to search";
-  throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
 }
 
 function memoOf({ pending }: PackedView<AnalyzedDocument>): Memo {

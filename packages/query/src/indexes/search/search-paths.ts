@@ -1,6 +1,6 @@
 /** Finds the fields of the inverted index that the paths of a query name. */
 import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec/internal";
-import type { TextField } from "@kvs/search";
+import type { EachFieldQuery, Query, TextField } from "@kvs/search";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import { type Mapping, type TextMapping, mappingAt, storesStopWords } from "./mappings.ts";
@@ -12,6 +12,11 @@ import type { SearchIndex } from "./search-index.ts";
 export interface PathField extends TextField {
   readonly path: string;
   readonly mapping: TextMapping;
+  /**
+   * Present in a *dynamic field*, which stands for all paths that documents have added and that pass this test. They begin with
+   * `path`. The searcher finds them, so a translation and its errors do not depend on any document.
+   */
+  readonly covers?: (path: string) => boolean;
 }
 
 /** A query is translated within one turn. A unit is a character that is analyzed for one field, a value, or a path that a wildcard is tried on. */
@@ -58,16 +63,13 @@ export function fitsPattern({ text, isWildcard }: PathPattern, path: string): bo
 
 /** The paths of one query. */
 export class SearchPaths {
-  /** Whether a wildcard has met a dynamic mapping. The query is then valid only for the `foundPaths` that it was given. */
-  dependsOnDocuments = false;
+  /** Whether the query has an `eachField`, whose work grows with the paths of a document. */
+  hasDynamicFields = false;
   readonly #index: SearchIndex;
-  readonly #foundPaths: readonly string[];
   #work = 0;
 
-  /** @param foundPaths Those that the documents have. */
-  constructor(index: SearchIndex, foundPaths: readonly string[]) {
+  constructor(index: SearchIndex) {
     this.#index = index;
-    this.#foundPaths = foundPaths;
   }
 
   /** Counts work towards `WORK_MAX`. @throws {KvsError} `QUERY_TOO_LARGE`. */
@@ -81,23 +83,47 @@ export class SearchPaths {
     return mappingAt(this.#index.mappings.root, path);
   }
 
+  /** Whether the work so far could be done so many times within the limit. */
+  canRepeat(times: number): boolean {
+    return this.#work * times <= WORK_MAX;
+  }
+
   /** The fields of the type `string` that an option names. Without it, they are all but a dynamically mapped `_id`. */
   stringFields(options: Options, name: string): PathField[] {
     const patterns = pathPatterns(options, name);
     if (patterns !== undefined) {
       const fields = patterns.flatMap((each) => this.#named(each, `${options.at}.${name}`));
-      return [...new Map(fields.map((field) => [field.name, field])).values()];
+      return distinctFields(fields);
     }
-    const hasId = this.#index.mappings.root.fields!.has("_id");
-    return this.wildcardFields("*").filter(({ path }) => hasId || path !== "_id");
+    return this.wildcardFields("*", "_id");
   }
 
-  wildcardFields(text: string): PathField[] {
-    return this.#knownPaths().flatMap((path) => {
-      const mapping = this.mappingAt(path)?.texts.find(isString);
-      const fits = mapping !== undefined && fitsPattern({ text, isWildcard: true }, path);
-      return fits ? this.field(path, mapping) : [];
+  /** @param skipped A path that is left out unless the definition names it. */
+  wildcardFields(text: string, skipped?: string): PathField[] {
+    const fits = (path: string): boolean => fitsPattern({ text, isWildcard: true }, path);
+    const stringAt = (path: string): TextMapping | undefined =>
+      this.mappingAt(path)?.texts.find(isString);
+    const named = this.#namedPaths().flatMap((path) => {
+      const mapping = stringAt(path);
+      return mapping !== undefined && fits(path) ? this.field(path, mapping) : [];
     });
+    const start = text.split("*", 1)[0]!;
+    const mappings = this.#dynamicMappings(start).flatMap(({ texts }) => texts.filter(isString));
+    const dynamic = mappings.map((mapping) => ({
+      ...this.field(start, mapping),
+      weight: undefined,
+      covers: (path: string) => path !== skipped && fits(path) && stringAt(path) === mapping,
+    }));
+    return [...named, ...dynamic];
+  }
+
+  /** Lets the query that was made for a dynamic field look into all paths that the field covers. */
+  queryIn({ name, path, covers }: PathField, query: Query): Query {
+    if (covers === undefined) return query;
+    const { weights } = this.#index;
+    return this.#eachField(name, query, (suffix) =>
+      covers(path + suffix) ? (weights.get(path + suffix) ?? 1) : undefined,
+    );
   }
 
   field(path: string, mapping: TextMapping): PathField {
@@ -113,14 +139,19 @@ export class SearchPaths {
     };
   }
 
-  /** The names of all fields of a path and of the paths within it. */
-  fieldNamesWithin(path: string, { fields, dynamic }: Mapping): string[] {
+  /** Queries for the documents that have a field of a path, or of a path within it. */
+  existsQueries(path: string, { fields, dynamic }: Mapping): Query[] {
+    const start = `${path}.`;
     const isObject = fields !== undefined || dynamic !== undefined;
-    const within = isObject ? this.#knownPaths().filter((each) => each.startsWith(`${path}.`)) : [];
-    return [path, ...within].flatMap((each) => [
-      VALUE + each,
-      ...(this.mappingAt(each)?.texts ?? []).map(({ prefix }) => prefix + each),
-    ]);
+    const within = isObject ? this.#namedPaths().filter((each) => each.startsWith(start)) : [];
+    const named = [path, ...within].flatMap((each) =>
+      prefixesOf(this.mappingAt(each)!).map((prefix) => existsQuery(prefix + each)),
+    );
+    const prefixes = new Set(isObject ? this.#dynamicMappings(start).flatMap(prefixesOf) : []);
+    const added = Array.from(prefixes, (prefix) =>
+      this.#eachField(prefix + start, existsQuery(prefix + start), () => 1),
+    );
+    return [...named, ...added];
   }
 
   /** The error for a path that is not indexed in the way that an operator needs. */
@@ -148,19 +179,49 @@ export class SearchPaths {
     throw this.unindexed(at, path, multi === undefined ? "string" : `multi ${showValue(multi)}`);
   }
 
-  #knownPaths(): readonly string[] {
-    const { paths, isDynamic } = this.#index.mappings;
-    this.dependsOnDocuments ||= isDynamic;
-    const known = isDynamic ? this.#foundPaths : paths;
-    this.charge(known.length);
-    return known;
+  #namedPaths(): readonly string[] {
+    const { paths } = this.#index.mappings;
+    this.charge(paths.length);
+    return paths;
+  }
+
+  /** The dynamic mappings that a path with this beginning may have. */
+  #dynamicMappings(start: string): Mapping[] {
+    const { root, dynamicObjects } = this.#index.mappings;
+    const dot = start.lastIndexOf(".");
+    const parent = dot < 0 ? root : this.mappingAt(start.slice(0, dot));
+    const within = dynamicObjects.filter(({ prefix }) => prefix.startsWith(start));
+    return [...new Set([parent, ...within].flatMap((each) => each?.dynamic ?? []))];
+  }
+
+  #eachField(prefix: string, query: Query, weightOf: EachFieldQuery["weightOf"]): Query {
+    this.hasDynamicFields = true;
+    return { type: "eachField", prefix, query, weightOf };
   }
 }
 
-/** The paths that have one of these fields. */
-export function pathsOf(fieldNames: readonly string[]): string[] {
-  const own = fieldNames.filter((name) => /^(?:string|value|autocomplete):/u.test(name));
-  return [...new Set(own.map((name) => name.slice(name.indexOf(":") + 1)))];
+/** Leaves each path to the field that names it, or else to the first that covers it, so that no path is scored twice. */
+function distinctFields(fields: readonly PathField[]): PathField[] {
+  const named = new Map<string, PathField>();
+  for (const field of fields) if (field.covers === undefined) named.set(field.name, field);
+  const dynamic = fields.filter(({ covers }) => covers !== undefined);
+  const rest = dynamic.map((field) => ({
+    ...field,
+    covers: (path: string) =>
+      field.covers!(path) &&
+      !named.has(field.mapping.prefix + path) &&
+      dynamic.find(({ covers }) => covers!(path)) === field,
+  }));
+  return [...named.values(), ...rest];
+}
+
+/** What the names of the fields of a path with this mapping begin with. */
+function prefixesOf({ texts }: Mapping): string[] {
+  return [VALUE, ...texts.map(({ prefix }) => prefix)];
+}
+
+function existsQuery(field: string): Query {
+  return { type: "exists", field };
 }
 
 export function isString({ prefix }: TextMapping): boolean {

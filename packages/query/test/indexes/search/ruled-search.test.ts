@@ -24,7 +24,7 @@ test.each<[string, (notes: Notes) => Promise<unknown>]>([
     "the nearest terms",
     scored({ text: { query: "glob1", path: "text", fuzzy: { maxExpansions: 2 } } }),
   ],
-  ["a wildcard path", scored({ regex: { query: "a.*", path: { wildcard: "l*" } } })],
+  ["a wildcard path", scored({ text: { query: "March", path: { wildcard: "l*" } } })],
   ["score details", scored({ searchBox: { query: "globex" }, scoreDetails: true })],
 ])("hidden documents do not change a ruled search for %s", (_, ask) =>
   withIndex([{ "$**": "search" }], OWN, async (opened) => {

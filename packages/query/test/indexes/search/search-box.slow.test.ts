@@ -138,7 +138,7 @@ test("a word with a typo is found while it is typed, behind the words that begin
   });
 });
 
-test("in an index of many fields, a search with typos is refused instead of being run without them", () => {
+test("in an index of many fields, a search with typos finds its words", () => {
   const fields = Object.fromEntries(Array.from({ length: 120 }, (_, at) => [`f${at}`, "x"]));
 
   return inEveryState(
@@ -148,9 +148,7 @@ test("in an index of many fields, a search with typos is refused instead of bein
       const options = { prefix: true, fuzzy: true };
 
       expect(await titlesFor(things, "big dahsboard ", options)).toHaveLength(1);
-      await expect(titlesFor(things, "wine OR dashbo", options)).rejects.toThrow(
-        "TOO_MANY_CLAUSES",
-      );
+      expect(await titlesFor(things, "wine OR dahsbo", options)).toHaveLength(1);
     },
   );
 });
