@@ -42,6 +42,7 @@ export { InvertedIndex, type InvertedIndexOptions } from "./postings/inverted-in
 export type { WriteOptions } from "./postings/limits.ts";
 export { PageCache } from "./postings/page-cache.ts";
 export { PendingDocuments } from "./postings/pending-documents.ts";
+export type { Visibility } from "./postings/visibility.ts";
 export { FixedStatistics } from "./scoring/fixed-statistics.ts";
 export type { Clause, GroupClause, LeafClause, RangeClause, WordClause } from "./syntax/clause.ts";
 export {

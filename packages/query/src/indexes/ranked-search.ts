@@ -118,11 +118,16 @@ export interface RankedFilter {
 export interface RankedRule {
   /** Whether the stage has no `filter` of its own. */
   readonly isWholeFilter: boolean;
+  /**
+   * Whether the stage's `filter` has an expression, which may fail on a document. `RankedFilter.documents` then reads every
+   * visible document, and hidden documents must not decide whether it is called.
+   */
+  readonly filterMayFail: boolean;
   readonly isHidden: (document: StoredDocument) => Promise<boolean>;
   /** The keys of the ids of all documents that the rule shows. */
   visibleIds(): AsyncIterable<readonly Uint8Array[]>;
-  /** A string that is equal only for the same rule at the same snapshot. `undefined` in a transaction. */
-  cacheKey(): string | undefined;
+  /** About how many entries or documents `visibleIds` would read. */
+  estimateRows(): Promise<number>;
 }
 
 /** The results of one run. The pipeline calls one method at a time, and `close` in any case. */

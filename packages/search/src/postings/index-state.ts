@@ -29,24 +29,22 @@ export interface SegmentView {
   readonly segment: Segment;
   /** `undefined` if there are none. The set never changes. */
   readonly deleted: OrdinalSet | undefined;
-  /** Present in a `Subset`: the documents that are not deleted. */
-  readonly kept?: OrdinalSet;
+  /** Present if documents are hidden from the searcher. */
+  readonly visible?: VisibleOrdinals;
 }
 
-/** An index as it would be if it had only some of its documents. */
-export interface Subset {
-  /** The segments that have a document of the subset. All other documents count as deleted. */
-  readonly views: readonly Required<SegmentView>[];
-  /** What the documents of the subset add to an empty index. */
-  readonly statistics: StatisticsChange;
+/** The documents of a segment that a searcher may see. visibility.ts makes it. */
+export interface VisibleOrdinals {
+  /** Tests a document that is not deleted. Call it within an attempt, which it may interrupt. */
+  has(ordinal: number): boolean;
+  /** The first ordinal from `target` on that is not known to be hidden, or `END`. */
+  skip(target: number): number;
 }
 
 /** What one manifest says. It never changes, so all readers of moments with that manifest share it. */
 export class IndexState {
   readonly views: readonly SegmentView[];
   readonly nextNumber: number;
-  /** A cache for `Searcher.subset`. */
-  lastSubset: { readonly key: string; readonly subset: Subset } | undefined;
   readonly #bytes: Uint8Array | undefined;
   readonly #statistics = new Map<string, FieldStatistics>();
 

@@ -66,7 +66,7 @@ export class Loader {
     this.#units += UNITS_PER_ROW;
     const row = this.#rows.read(key);
     if (!(row instanceof Promise)) return row?.value;
-    throw this.#interrupt(row.then((found) => this.#awaited.set(toHex(key), found?.value)));
+    throw this.interrupt(row.then((found) => this.#awaited.set(toHex(key), found?.value)));
   }
 
   /** Counts work within an attempt, and interrupts the attempt if the turn is used up. */
@@ -86,10 +86,11 @@ export class Loader {
       this.#awaitedMax += AWAITED_ROWS_STEP;
     }
     const waiting = this.turns.wait();
-    if (waiting !== undefined) throw this.#interrupt(waiting);
+    if (waiting !== undefined) throw this.interrupt(waiting);
   }
 
-  #interrupt(until: Promise<unknown>): Interruption {
+  /** The exception that interrupts the current attempt until a promise has settled. */
+  interrupt(until: Promise<unknown>): Error {
     this.#interruption ??= new Interruption();
     this.#interruption.until = until;
     return this.#interruption;

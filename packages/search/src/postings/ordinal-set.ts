@@ -35,14 +35,6 @@ export class OrdinalSet {
     return (at << 3) + 31 - Math.clz32(byte & -byte);
   }
 
-  /** The ordinals below `size` that this set lacks. */
-  complement(size: number): OrdinalSet {
-    const other = new OrdinalSet(size);
-    for (let at = 0; at < this.#words.length; at++) other.#words[at] = ~this.#words[at]!;
-    if (size % 32 !== 0) other.#words[size >> 5]! &= ~(-1 << (size % 32));
-    return other;
-  }
-
   count(): number {
     let count = 0;
     for (let at = 0; at < this.#words.length; at++) count += bitCount(this.#words[at]!);

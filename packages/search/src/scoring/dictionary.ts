@@ -5,11 +5,13 @@ import { END, OrdinalSet } from "../postings/ordinal-set.ts";
 import { PostingsCursor, postingCount } from "../postings/postings-cursor.ts";
 import { TermCursor, TermUnion } from "../postings/term-cursor.ts";
 import { AFTER_TEXT, decodeText, encodeText, fieldKey, termKeys } from "../postings/term-key.ts";
+import { isLive, skipHidden } from "../postings/visibility.ts";
 import { FuzzyWord } from "./fuzzy.ts";
 import type { FuzzyQuery, TermSetQuery } from "./query.ts";
 import type { Matcher } from "./scorers.ts";
 import type { TermCount } from "./searcher.ts";
 import { type TermSet, termSetOf } from "./term-sets.ts";
+import { COUNTED_DOCUMENTS_MAX } from "./visible-statistics.ts";
 
 /** The most terms that one clause may stand for. So many take some tens of milliseconds. */
 const EXPANDED_TERMS_MAX = 65_536;
@@ -32,7 +34,7 @@ export interface SimilarTerm {
 
 type Candidate = Omit<SimilarTerm, "count" | "isScored">;
 
-/** The terms of all segments of one moment. A term that only deleted documents have counts toward no limit. */
+/** The terms of all segments of one moment. A term that only deleted or hidden documents have counts toward no limit. */
 export class Dictionary {
   readonly #loader: Loader;
   readonly #views: readonly SegmentView[];
@@ -54,30 +56,27 @@ export class Dictionary {
     });
   }
 
-  /** The documents that have a term and are not deleted. */
+  /** The live documents that have a term. If documents are hidden, it stops at `COUNTED_DOCUMENTS_MAX`. */
   async count(entries: TermEntries): Promise<number> {
     let count = 0;
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at];
       const view = this.#views[at]!;
       if (entry === undefined) continue;
-      count += await this.#countIn(view, entry);
+      count += await (view.visible === undefined
+        ? this.#countIn(view, entry)
+        : this.#countLive(view, this.#postings(view, entry), COUNTED_DOCUMENTS_MAX - count));
     }
     return count;
   }
 
-  async #countIn(
-    { segment, info, deleted, kept }: SegmentView,
-    entry: Uint8Array,
-  ): Promise<number> {
+  async #countIn(view: SegmentView, entry: Uint8Array): Promise<number> {
+    const { info, deleted } = view;
     const all = postingCount(entry, 0);
     if (deleted === undefined) return all;
-    const postings = new PostingsCursor(this.#loader, segment).open(entry);
-    // An estimate would depend on the documents outside a subset.
-    if (kept !== undefined) return this.#countAmong(postings, kept);
     if (Math.min(all / BLOCK_POSTINGS, info.deletedCount) > EXACT_BLOCKS_MAX)
       return all - Math.floor((all * info.deletedCount) / info.size);
-    return all - (await this.#countAmong(postings, deleted));
+    return all - (await this.#countAmong(this.#postings(view, entry), deleted));
   }
 
   #countAmong(postings: PostingsCursor, set: OrdinalSet): Promise<number> {
@@ -93,23 +92,48 @@ export class Dictionary {
     });
   }
 
-  /** Whether a document that is not deleted has a term. */
+  /** Counts the matches in a segment that are neither deleted nor hidden, up to a limit. */
+  #countLive(view: SegmentView, matcher: Matcher, limit: number): Promise<number> {
+    let count = 0;
+    let target = 0;
+    return this.#loader.run(() => {
+      while (count < limit) {
+        this.#loader.spend(2);
+        const ordinal = matcher.seek(target, END);
+        if (ordinal === END) break;
+        if (isLive(view, ordinal)) count++;
+        target = skipHidden(view, ordinal + 1);
+      }
+      return count;
+    });
+  }
+
+  #postings({ segment }: SegmentView, entry: Uint8Array): PostingsCursor {
+    return new PostingsCursor(this.#loader, segment).open(entry);
+  }
+
+  /** Whether a live document has a term. */
   async isLive(entries: TermEntries): Promise<boolean> {
     for (const [at, entry] of entries.entries()) {
       if (entry === undefined) continue;
-      const { segment, info, deleted } = this.#views[at]!;
-      if (postingCount(entry, 0) > info.deletedCount) return true;
-      const postings = new PostingsCursor(this.#loader, segment).open(entry);
-      const findLive = (): boolean => {
-        while (postings.next() !== END) if (!deleted!.has(postings.ordinal)) return true;
-        return false;
-      };
-      if (await this.#loader.run(findLive)) return true;
+      const view = this.#views[at]!;
+      if (view.visible === undefined && postingCount(entry, 0) > view.info.deletedCount)
+        return true;
+      if ((await this.#countLive(view, this.#postings(view, entry), 1)) > 0) return true;
     }
     return false;
   }
 
-  /** For each segment, the documents that have any term of a set. */
+  /** Whether a result of `expand` has a live document. */
+  async hasLive(found: readonly Ordinals[]): Promise<boolean> {
+    for (const [at, view] of this.#views.entries()) {
+      const matcher = found[at]!.matcher();
+      if (matcher !== undefined && (await this.#countLive(view, matcher, 1)) > 0) return true;
+    }
+    return false;
+  }
+
+  /** For each segment, the documents that have any term of a set. Some of them may be hidden. */
   async expand(query: TermSetQuery): Promise<Ordinals[]> {
     const set = termSetOf(query);
     const taken = new Set<string>();
@@ -123,9 +147,9 @@ export class Dictionary {
     return found;
   }
 
-  /** @param onTerm Is called, perhaps repeatedly, for each term of the set that has a document which is not deleted. */
+  /** @param onTerm Is called, perhaps repeatedly, for each term of the set that has a live document. An unlimited set ignores which documents are hidden. */
   async #expandIn(
-    { segment, deleted }: SegmentView,
+    { segment, deleted, visible }: SegmentView,
     prefix: string,
     { ranges, test, next, isUnlimited = false }: TermSet,
     onTerm: (terms: TermCursor) => void,
@@ -140,17 +164,18 @@ export class Dictionary {
     };
     let range = 0;
     let isOpen = false;
-    let isLive = false;
+    let isFound = false;
+    let target = 0;
     let skippedTo: string | undefined;
     const addPostings = (): void => {
       if (!isOpen) postings.open(terms.page, terms.from, terms.to);
       isOpen = true;
-      while (postings.next() !== END) {
+      for (; postings.seek(target) !== END; target = postings.ordinal + 1) {
         if (deleted?.has(postings.ordinal) === true) continue;
+        isFound ||= isUnlimited || visible?.has(postings.ordinal) !== false;
         ordinals.add(postings.ordinal);
-        isLive = true;
       }
-      if (isLive) onTerm(terms);
+      if (isFound) onTerm(terms);
     };
     await this.#loader.run(() => {
       for (; range < ranges.length; range++, skippedTo = undefined) {
@@ -165,7 +190,8 @@ export class Dictionary {
             continue;
           }
           terms.next();
-          isOpen = isLive = false;
+          isOpen = isFound = false;
+          target = 0;
         }
       }
     });
@@ -187,7 +213,7 @@ export class Dictionary {
     return chosen;
   }
 
-  /** All terms that are near enough, in their order. Some of them may be only in deleted documents. */
+  /** All terms that are near enough, in their order. Some of them may have no live document. */
   async #candidatesOf(query: FuzzyQuery): Promise<Candidate[]> {
     const word = new FuzzyWord(query);
     const prefix = termKeys(query.field) + encodeText(word.prefix);
@@ -245,7 +271,7 @@ export class Dictionary {
     return names;
   }
 
-  /** The names of the fields that begin with a prefix, in order. Some of them may be only in deleted documents. */
+  /** The names of the fields that begin with a prefix, in order. Some of them may have no live document. */
   async *fieldNames(prefix: string): AsyncGenerator<string, void, undefined> {
     for await (const terms of this.#walk(fieldKey(prefix), () => 0))
       yield decodeText(terms.key.slice(1));

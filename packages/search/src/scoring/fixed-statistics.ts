@@ -97,8 +97,9 @@ export class FixedStatistics {
         });
       return terms;
     }
-    this.#used.set(key, known);
     const all = await find({ ...query, maxExpansions: Infinity });
+    // An entry without terms would reveal a field that only hidden documents have.
+    if (all.length > 0) this.#used.set(key, known);
     const isScored = ({ similarity, term }: SimilarTerm): boolean =>
       similarity === known.number ? encodeText(term) <= known.term : similarity > known.number;
     if (query.matchesAll !== true) return all.filter(isScored);

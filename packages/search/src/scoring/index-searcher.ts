@@ -4,14 +4,13 @@ import { DocumentRecord } from "../postings/document-record.ts";
 import { type IndexState, type SegmentView, findIds } from "../postings/index-state.ts";
 import type { Loader } from "../postings/loader.ts";
 import { PENDING_SEGMENT } from "../postings/manifest.ts";
-import { END, type OrdinalSet } from "../postings/ordinal-set.ts";
-import type { StatisticsChange } from "../postings/statistics.ts";
-import { subsetOf } from "../postings/subset.ts";
+import type { FieldStatistics, StatisticsChange } from "../postings/statistics.ts";
 import { encodeText, idKey } from "../postings/term-key.ts";
+import { type Visibility, isLive, skipHidden, withVisibility } from "../postings/visibility.ts";
 import { FieldScores } from "./bm25.ts";
 import { Dictionary } from "./dictionary.ts";
 import type { FixedStatistics } from "./fixed-statistics.ts";
-import { LeastIds, type WantedTies } from "./least-ids.ts";
+import { LeastIds, type TiedMatch, type WantedTies } from "./least-ids.ts";
 import { clausesOf } from "./matches.ts";
 import { type Plan, Planner } from "./planner.ts";
 import type { Query } from "./query.ts";
@@ -28,20 +27,19 @@ import type {
   TopOptions,
 } from "./searcher.ts";
 import { termTestOf } from "./term-sets.ts";
+import { SAMPLED_MATCHES, VisibleStatistics } from "./visible-statistics.ts";
 
 /** `all` gives so many matches at a time. */
 const BATCH_MATCHES = 512;
 /** `topById` looks for so many matches beyond its limit. As a rule it then has all that tie with the last, and needs no further pass. */
 const SPARE_MATCHES = 8;
-/** In a subset of at most so many documents, a search tries each of them, instead of skipping the matches outside it. */
-const LISTED_DOCUMENTS_MAX = 8192;
 
 /** What the searcher takes in place of the stored statistics. */
 interface OtherStatistics {
   readonly pending: StatisticsChange | undefined;
   readonly fixed: FixedStatistics | undefined;
-  /** True for a subset, whose `pending` counts all its documents. */
-  readonly ignoresStored?: boolean;
+  /** True if documents are hidden. Then neither the stored nor the pending statistics are used. */
+  readonly hidesDocuments?: boolean;
 }
 
 /** Searches the segments one after the other, in the order of their documents. So a later match loses every tie. */
@@ -55,6 +53,8 @@ export class IndexSearcher implements Searcher {
   readonly #dictionary: Dictionary;
   readonly #planner: Planner;
   readonly #scores = new Map<string, FieldScores>();
+  /** Set before the first scored plan, if documents are hidden. */
+  #visibleStatistics: VisibleStatistics | undefined;
   /** Set by `restrictTo`: for each segment, the ordinals that may match. */
   #allowed: readonly (readonly number[])[] | undefined;
 
@@ -86,19 +86,22 @@ export class IndexSearcher implements Searcher {
   async #scoresOf(field: string): Promise<FieldScores> {
     let scores = this.#scores.get(field);
     if (scores === undefined) {
-      const name = encodeText(field);
-      const { pending, fixed, ignoresStored = false } = this.#statistics;
-      const stored = ignoresStored
-        ? { documentCount: 0, termCount: 0 }
-        : await this.#state.statistics(this.#loader, name);
+      const { fixed } = this.#statistics;
       scores = new FieldScores(
-        pending?.applied(name, stored) ?? stored,
+        await this.#statisticsOf(encodeText(field)),
         this.documentCount,
         (present) => fixed?.averageOf(field, present) ?? present,
       );
       this.#scores.set(field, scores);
     }
     return scores;
+  }
+
+  async #statisticsOf(name: string): Promise<FieldStatistics> {
+    const { pending, hidesDocuments } = this.#statistics;
+    if (hidesDocuments === true) return this.#visibleStatistics!.ofField(name);
+    const stored = await this.#state.statistics(this.#loader, name);
+    return pending?.applied(name, stored) ?? stored;
   }
 
   async restrictTo(ids: readonly Uint8Array[]): Promise<void> {
@@ -112,23 +115,15 @@ export class IndexSearcher implements Searcher {
     this.#allowed = allowed;
   }
 
-  async subset(ids: AsyncIterable<readonly Uint8Array[]>, key?: string): Promise<Searcher> {
-    const last = this.#state.lastSubset;
-    const isCached = last !== undefined && last.key === key;
-    const subset = isCached ? last.subset : await subsetOf(this.#loader, this.#views, ids);
-    if (key !== undefined) this.#state.lastSubset = { key, subset };
-    const { views, statistics } = subset;
-    const searcher = new IndexSearcher(this.#loader, this.#state, views, {
-      pending: statistics,
-      fixed: this.#statistics.fixed,
-      ignoresStored: true,
-    });
-    if (searcher.documentCount <= LISTED_DOCUMENTS_MAX)
-      searcher.#allowed = views.map(({ kept }) => membersOf(kept));
-    return searcher;
+  visibleTo(visibility: Visibility): Searcher {
+    const views = withVisibility(this.#loader, this.#views, visibility);
+    const statistics = { ...this.#statistics, hidesDocuments: true };
+    return new IndexSearcher(this.#loader, this.#state, views, statistics);
   }
 
   async #plan(query: Query, isScored: boolean): Promise<Plan> {
+    if (isScored && this.#statistics.hidesDocuments === true)
+      this.#visibleStatistics ??= await this.#sampleOf(query);
     const plan = await this.#planner.plan(query, isScored);
     const allowed = this.#allowed;
     if (allowed === undefined) return plan;
@@ -136,6 +131,17 @@ export class IndexSearcher implements Searcher {
       const scorer = allowed[at]!.length > 0 ? plan(at) : undefined;
       return scorer && new ListedScorer(this.#loader, scorer, allowed[at]!);
     };
+  }
+
+  /** Without scores, all matches tie at 0. The sample ignores `restrictTo`, whose use may depend on hidden documents. */
+  async #sampleOf(query: Query): Promise<VisibleStatistics> {
+    const plan = await this.#planner.plan(query, false);
+    const sample = await this.#leastIds(plan, {
+      score: 0,
+      afterId: undefined,
+      limit: SAMPLED_MATCHES,
+    });
+    return new VisibleStatistics(sample.map(({ record }) => record));
   }
 
   async top(query: Query, { limit, after }: TopOptions): Promise<Hit[]> {
@@ -166,9 +172,14 @@ export class IndexSearcher implements Searcher {
   }
 
   async #tied(plan: Plan, wanted: WantedTies): Promise<Hit[]> {
+    const tied = await this.#leastIds(plan, wanted);
+    return tied.map(({ view, record }) => this.#hitOf(view, record, wanted.score));
+  }
+
+  async #leastIds(plan: Plan, wanted: WantedTies): Promise<readonly TiedMatch[]> {
     const ids = new LeastIds(this.#loader, wanted);
     for (const [at, view] of this.#views.entries()) await ids.search(view, () => plan(at));
-    return ids.least().map(({ view, record }) => this.#hitOf(view, record, wanted.score));
+    return ids.least();
   }
 
   async #best(plan: Plan, limit: number, after: Rank | undefined): Promise<Candidate[]> {
@@ -209,7 +220,7 @@ export class IndexSearcher implements Searcher {
     ceiling: Omit<Candidate, "view" | "order">,
   ): Promise<void> {
     const loader = this.#loader;
-    const { deleted, info } = view;
+    const { deleted, visible, info } = view;
     let from = 0;
     let end = 0;
     let bound = 0;
@@ -230,6 +241,7 @@ export class IndexSearcher implements Searcher {
       loader.work.documentsScored++;
       if (score <= best.floor || score > ceiling.score) return;
       if (score === ceiling.score && ordinal < ceiling.ordinal) return;
+      if (visible?.has(ordinal) === false) return;
       best.add(view, ordinal, score);
       if (bound <= best.floor) from = end;
       else scorer.demand(best.floor);
@@ -238,8 +250,8 @@ export class IndexSearcher implements Searcher {
       while (from < end || nextWindow()) {
         loader.spend(2);
         const ordinal = scorer.seek(from, end);
-        from = Math.min(ordinal + 1, end);
         if (ordinal < end && deleted?.has(ordinal) !== true) offer(ordinal);
+        from = skipHidden(view, Math.max(from, Math.min(ordinal + 1, end)));
       }
     });
   }
@@ -270,8 +282,8 @@ export class IndexSearcher implements Searcher {
   }
 
   async count(query: Query, limit: number = Infinity): Promise<number> {
-    if (query.type === "all" && this.#allowed === undefined)
-      return Math.min(this.documentCount, limit);
+    const countsAll = this.#allowed === undefined && this.#statistics.hidesDocuments !== true;
+    if (query.type === "all" && countsAll) return Math.min(this.documentCount, limit);
     const plan = await this.#plan(query, false);
     let count = 0;
     for (const [at, view] of this.#views.entries()) {
@@ -315,17 +327,18 @@ export class IndexSearcher implements Searcher {
    * @returns Where to go on.
    */
   #visit(
-    { deleted, info }: SegmentView,
+    view: SegmentView,
     scorer: Scorer,
     first: number,
     visit: (ordinal: number) => boolean,
   ): Promise<number> {
+    const { info } = view;
     let from = first;
     return this.#loader.run(() => {
-      for (; from < info.size; from++) {
+      for (; from < info.size; from = skipHidden(view, from + 1)) {
         this.#loader.spend(2);
         from = scorer.seek(from, info.size);
-        if (from < info.size && deleted?.has(from) !== true && !visit(from)) return from + 1;
+        if (from < info.size && isLive(view, from) && !visit(from)) return from + 1;
       }
       return from;
     });
@@ -358,13 +371,6 @@ export class IndexSearcher implements Searcher {
     }
     return (field, term) => tests.get(field)?.some((test) => test(term)) ?? false;
   }
-}
-
-function membersOf(set: OrdinalSet): number[] {
-  const ordinals: number[] = [];
-  for (let ordinal = set.seek(0); ordinal !== END; ordinal = set.seek(ordinal + 1))
-    ordinals.push(ordinal);
-  return ordinals;
 }
 
 interface Candidate {

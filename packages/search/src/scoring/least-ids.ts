@@ -13,6 +13,7 @@ import type { Loader } from "../postings/loader.ts";
 import { PostingsCursor } from "../postings/postings-cursor.ts";
 import { TermCursor } from "../postings/term-cursor.ts";
 import { ID_KEYS, idKey, keyAfter } from "../postings/term-key.ts";
+import { skipHidden } from "../postings/visibility.ts";
 import { ListedScorer, type Scorer } from "./scorers.ts";
 
 /** The range is first tried with so many entries. Each try that fails allows four times as many. */
@@ -115,19 +116,22 @@ export class LeastIds {
         const isMatch = ordinal < walk.end && view.deleted?.has(ordinal) !== true;
         if (isMatch) loader.work.documentsScored++;
         if (isMatch && Math.fround(scorer.score()) === score) {
-          this.#offer({ view, record: new DocumentRecord(view.segment.record(loader, ordinal)) });
+          this.#offer(view, ordinal);
           left--;
         }
-        walk.from = Math.min(ordinal + 1, walk.end);
+        walk.from = skipHidden(view, Math.min(ordinal + 1, walk.end));
       }
     });
   }
 
-  #offer(match: TiedMatch): void {
-    const [{ id }, { afterId, limit }] = [match.record, this.#wanted];
+  #offer(view: SegmentView, ordinal: number): void {
+    const record = new DocumentRecord(view.segment.record(this.#loader, ordinal));
+    const { id } = record;
+    const { afterId, limit } = this.#wanted;
     this.#loader.charge(16);
     if (afterId !== undefined && compareBytes(id, afterId) <= 0) return;
     if (this.#lastId !== undefined && compareBytes(id, this.#lastId) > 0) return;
-    if (this.#found.push(match) === 2 * limit) this.least();
+    if (view.visible?.has(ordinal) === false) return;
+    if (this.#found.push({ view, record }) === 2 * limit) this.least();
   }
 }

@@ -1,5 +1,6 @@
 import { indexError } from "../postings/index-error.ts";
-import { END, type OrdinalSet } from "../postings/ordinal-set.ts";
+import type { SegmentView } from "../postings/index-state.ts";
+import { END } from "../postings/ordinal-set.ts";
 import type { PostingsCursor } from "../postings/postings-cursor.ts";
 import type { Bm25 } from "./bm25.ts";
 import type { PhraseQuery } from "./query.ts";
@@ -17,21 +18,21 @@ export class PhraseScorer implements Scorer {
   readonly #cheapest: readonly PostingsCursor[];
   readonly #counter: PhraseCounter;
   readonly #bm25: Bm25;
-  readonly #deleted: OrdinalSet | undefined;
+  readonly #view: SegmentView;
   #floor = NO_FLOOR;
   /** As in `AnyScorer`. */
   #from = 0;
   #match = -1;
   #score = 0;
 
-  /** @param deleted These documents are skipped, so that none of them exceeds the limit of positions. */
+  /** @param view Its deleted and hidden documents never count as exceeding the limit of positions. */
   constructor(
     terms: readonly PostingsCursor[],
     counter: PhraseCounter,
     bm25: Bm25,
-    deleted: OrdinalSet | undefined,
+    view: SegmentView,
   ) {
-    this.#deleted = deleted;
+    this.#view = view;
     this.#terms = terms;
     this.#cheapest = terms.toSorted((left, right) => left.cost - right.cost);
     this.cost = this.#cheapest[0]!.cost;
@@ -48,7 +49,7 @@ export class PhraseScorer implements Scorer {
         const ordinal = terms[agreed]!.seek(this.#from);
         agreed = ordinal === this.#from || agreed === 0 ? agreed + 1 : 0;
         this.#from = ordinal;
-      } else if (this.#deleted?.has(this.#from) !== true && this.#evaluate()) {
+      } else if (this.#view.deleted?.has(this.#from) !== true && this.#evaluate()) {
         return (this.#match = this.#from);
       } else {
         agreed = 0;
@@ -70,7 +71,10 @@ export class PhraseScorer implements Scorer {
     }
     if (norm === 0 || this.#bm25.of(counter.isExact ? least : sum, norm) <= this.#floor)
       return false;
-    if (sum > counter.positionsMax) throw tooManyPositions(counter.positionsMax);
+    if (sum > counter.positionsMax) {
+      if (this.#view.visible?.has(this.#from) === false) return false;
+      throw tooManyPositions(counter.positionsMax);
+    }
     for (let at = 0; at < terms.length; at++) {
       const reader = terms[at]!.positions();
       const place = counter.places[at]!.clear();

@@ -85,7 +85,7 @@ export class Planner {
     if (leaf.type === "exists") return dictionary.isLive(await dictionary.find(fieldKey(field)));
     if (leaf.type === "fuzzy") return (await this.similar(leaf)).length > 0;
     if (leaf.type !== "term" && leaf.type !== "phrase")
-      return (await this.#ordinalsOf(leaf)).some((ordinals) => ordinals.matcher() !== undefined);
+      return dictionary.hasLive(await this.#ordinalsOf(leaf));
     for (const term of leaf.type === "term" ? [leaf.term] : leaf.terms)
       if (await dictionary.isLive(await this.#entriesOf(field, term))) return true;
     return false;
@@ -203,12 +203,11 @@ export class Planner {
         found.map((entries) => this.#postings(entries, at)!),
         counter,
         bm25,
-        this.#sources.views[at]!.deleted,
+        this.#sources.views[at]!,
       );
     };
   }
 
-  /** A misspelling is rarer than the word, and would score more by its own frequency. So all terms take the highest one. */
   async #fuzzy(query: FuzzyQuery, boost: number): Promise<Plan> {
     const similar = await this.similar(query);
     const terms = similar.filter(({ isScored }) => isScored);
@@ -218,21 +217,30 @@ export class Planner {
         "lower maxExpansions, or search for fewer words or in fewer fields";
       throw indexError("SEARCH_TOO_MANY_TERMS", message, { limit: FUZZY_TERMS_MAX });
     }
-    const scores = await this.#sources.scoresOf(query.field);
-    const present = scores.idf(terms.reduce((most, { count }) => Math.max(most, count), 0));
-    const idf = this.#sources.fixed?.rarityOf(query.field, query, present) ?? present;
+    const bm25Of = boost === 0 ? () => UNSCORED : await this.#fuzzyScores(query, terms);
     const plans = terms.map(({ entries, similarity }) =>
-      this.#scored(entries, scores.score(boost * Math.max(0, similarity), idf)),
+      this.#scored(entries, bm25Of(boost * Math.max(0, similarity))),
     );
     const rest = similar.slice(terms.length).map(({ term }) => term);
     if (rest.length > 0) {
       const least = this.#sources.fixed?.leastSimilarityOf(query) ?? terms.at(-1)?.similarity ?? 0;
       const share = UNSCORED_TERMS_SHARE * Math.max(0, least);
-      const { weight } = scores.score(boost * share, idf);
+      const { weight } = bm25Of(boost * share);
       const set: TermSetQuery = { type: "terms", field: query.field, terms: rest };
       plans.push(constantPlan(await this.#ordinalsOf(set, query), weight));
     }
     return anyOf(plans, 1, 1);
+  }
+
+  /** A misspelling is rarer than the word, and would score more by its own frequency. So all terms take the highest one. */
+  async #fuzzyScores(
+    query: FuzzyQuery,
+    terms: readonly SimilarTerm[],
+  ): Promise<(boost: number) => Bm25> {
+    const scores = await this.#sources.scoresOf(query.field);
+    const present = scores.idf(terms.reduce((most, { count }) => Math.max(most, count), 0));
+    const idf = this.#sources.fixed?.rarityOf(query.field, query, present) ?? present;
+    return (boost) => scores.score(boost, idf);
   }
 
   /** @param found The entries of each of the terms. */
@@ -242,8 +250,9 @@ export class Planner {
     found: readonly TermEntries[],
     boost: number,
   ): Promise<Bm25> {
-    if (boost === 0 || found[0]!.every((entry) => entry === undefined)) return UNSCORED;
     const { dictionary, fixed } = this.#sources;
+    // A term of hidden documents must leave no entry in `fixed`, whose length shows in a token.
+    if (boost === 0 || !(await dictionary.isLive(found[0]!))) return UNSCORED;
     const scores = await this.#sources.scoresOf(field);
     let idf = 0;
     for (const [at, term] of terms.entries()) {

@@ -1,3 +1,4 @@
+import type { Visibility } from "../postings/visibility.ts";
 import type { Query } from "./query.ts";
 
 /** Searches an index and its pending documents as of one moment. It holds nothing that must be closed. */
@@ -20,13 +21,11 @@ export interface Searcher {
   restrictTo(ids: readonly Uint8Array[]): Promise<void>;
 
   /**
-   * A searcher whose results, scores and errors are those of an index that has only the documents with these ids. It takes
-   * time for each id.
-   *
-   * @param key Names these ids together with the pending documents. If the last subset of the index had this key, it is used
-   *   again, and `ids` is not read.
+   * A searcher whose matches, scores and errors depend only on the visible documents. It tests only documents that have terms
+   * of its queries, and scores by the statistics of visible-statistics.ts, with the sample of its first scored query. Its
+   * `documentCount` and its `work` include hidden documents.
    */
-  subset(ids: AsyncIterable<readonly Uint8Array[]>, key?: string): Promise<Searcher>;
+  visibleTo(visibility: Visibility): Searcher;
 
   /** The number of matches, or `limit` if there are more. */
   count(query: Query, limit?: number): Promise<number>;

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { InvertedIndex, type Query, type SearchWork } from "../../src/index.ts";
+import { InvertedIndex, type Query, type SearchWork, type Visibility } from "../../src/index.ts";
 import { matches } from "../../src/scoring/matches.ts";
 import {
   MapIndex,
@@ -170,29 +170,43 @@ describe("a search in 20,000 texts", () => {
     expect(searcher.work.blocksDecoded).toBe(0);
   });
 
-  test.each([100, 9000])("a subset of %i texts scores as an index of only those", async (count) => {
-    const alone = new MapIndex();
-    await alone.replace(texts(Array.from({ length: count }, (_, at) => textAt(at))));
-    const subset = await (await stored.open()).subset(firstIds(count));
+  test.each([100, 9000])(
+    "a searcher that sees %i texts scores as if the index had no others, whether it tests or lists them",
+    async (count) => {
+      const alone = new MapIndex();
+      await alone.replace(texts(Array.from({ length: count }, (_, at) => textAt(at))).toReversed());
 
-    for (const query of [
-      term("all"),
-      phrase("even rare"),
-      { type: "fuzzy", field: "body", term: "w9999", maxEdits: 2, maxExpansions: 3 },
-      { type: "wildcard", field: "body", pattern: "?*" },
-    ] satisfies Query[]) {
-      const expected = await (await alone.open()).topById(query, { limit: 20 });
-      expect(expected).not.toEqual([]);
-      expect(await subset.topById(query, { limit: 20 })).toEqual(expected);
-    }
-  });
+      for (const query of [
+        term("all"),
+        phrase("even rare"),
+        { type: "fuzzy", field: "body", term: "w9999", maxEdits: 2, maxExpansions: 3 },
+        { type: "wildcard", field: "body", pattern: "w?1" },
+      ] satisfies Query[]) {
+        const answerOf = async (index: MapIndex, rowEstimate: number): Promise<unknown[]> => {
+          const searcher = (await index.open()).visibleTo(firstIds(count, rowEstimate));
+          const hits = await searcher.topById(query, { limit: 20 });
+          expect(hits).not.toEqual([]);
+          return [hits.map(({ id, score }) => [id, score]), await searcher.count(query, 600)];
+        };
+        const expected = await answerOf(alone, Infinity);
+        expect(await answerOf(stored, Infinity)).toEqual(expected);
+        expect(await answerOf(stored, 0)).toEqual(expected);
+      }
+    },
+  );
 });
 
-async function* firstIds(count: number): AsyncIterable<Uint8Array[]> {
-  yield Array.from({ length: count }, (_, at) => idOf(at)).toReversed();
+function firstIds(count: number, rowEstimate = count): Visibility {
+  return {
+    isVisible: (id) => Promise.resolve(numberOf(id) < count),
+    estimateRows: () => Promise.resolve(rowEstimate),
+    async *visibleIds() {
+      yield Array.from({ length: count }, (_, at) => idOf(at)).toReversed();
+    },
+  };
 }
 
-test("terms outside a subset do not count toward the limit of a fuzzy term", async () => {
+test("hidden terms do not count toward the limit of a fuzzy term or a prefix", async () => {
   const similar = Array.from({ length: 66_000 }, (_, at) =>
     String.fromCharCode(0x61, 0x4e00 + (at >> 8), 0x4e00 + (at & 0xff)),
   );
@@ -200,12 +214,15 @@ test("terms outside a subset do not count toward the limit of a fuzzy term", asy
   await stored.replace(texts(["abd", similar.join(" ")]));
   const whole = await stored.open();
   const query: Query = { type: "fuzzy", field: "body", term: "abc", maxEdits: 2 };
+  const prefix: Query = { type: "prefix", field: "body", prefix: "a" };
 
   await expect(whole.count(query)).rejects.toThrow("SEARCH_TOO_MANY_TERMS");
-  expect(await (await whole.subset(firstIds(1))).count(query)).toBe(1);
+  await expect(whole.count(prefix)).rejects.toThrow("SEARCH_TOO_MANY_TERMS");
+  expect(await whole.visibleTo(firstIds(1)).count(query)).toBe(1);
+  expect(await whole.visibleTo(firstIds(1)).count(prefix)).toBe(1);
 });
 
-test("a deleted document does not make a phrase fail", async () => {
+test("a deleted or hidden document does not make a phrase fail", async () => {
   const stored = new MapIndex();
   await stored.replace(texts(["b", "a ".repeat(5000)]));
   const whole = await stored.open();
@@ -213,6 +230,7 @@ test("a deleted document does not make a phrase fail", async () => {
   const inBoolean: Query = { type: "boolean", should: [term("b"), query] };
 
   await expect(whole.count(inBoolean)).rejects.toThrow("SEARCH_TOO_MANY_TERMS");
+  expect(await whole.visibleTo(firstIds(1)).count(inBoolean)).toBe(1);
   await stored.replace([{ id: idOf(1), document: undefined }]);
   expect(await (await stored.open()).count(inBoolean)).toBe(1);
 });

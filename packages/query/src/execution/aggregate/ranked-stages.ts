@@ -3,17 +3,10 @@ import {
   type AnyDocument,
   type DocumentValue,
   documentOf,
-  encodeBase64,
-  encodeDocument,
   entriesOf,
   isDocument,
 } from "@kvs/codec/internal";
-import {
-  type Explanation,
-  type ObservedQuery,
-  type PlanDescription,
-  QUERY_LIMITS,
-} from "@kvs/protocol/internal";
+import { type Explanation, type ObservedQuery, type PlanDescription } from "@kvs/protocol/internal";
 import type { Index } from "../../indexes/index-kind.ts";
 import { INDEX_KINDS } from "../../indexes/index-kinds.ts";
 import {
@@ -277,11 +270,6 @@ class StageFilter implements RankedFilter {
   readonly #plan: QueryPlan;
   readonly #deps: FilterDependencies;
   readonly #tests: QueryExecution;
-  /**
-   * Set if a ruled caller's filter has an expression. It is then tested on every visible document. A plan would depend on
-   * hidden documents, and would decide whether the expression meets a document on which it fails.
-   */
-  readonly #testsAllVisible: boolean;
 
   constructor(plan: QueryPlan, deps: FilterDependencies, hasConditions: boolean) {
     const { view, run } = deps;
@@ -296,12 +284,12 @@ class StageFilter implements RankedFilter {
     if (rule !== undefined && rule.filter !== EVERYTHING)
       this.rule = {
         isWholeFilter: !hasConditions,
+        filterMayFail: hasExpression(plan.filter),
         isHidden: async (document) =>
           !(await (ruleTests ??= new QueryExecution(rule, run.noSource)).matches(document)),
         visibleIds: () => this.#idsOf(rule),
-        cacheKey: () => cacheKeyOf(rule.filter, view),
+        estimateRows: () => this.#estimateRows(rule),
       };
-    this.#testsAllVisible = this.rule !== undefined && hasExpression(plan.filter);
   }
 
   matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
@@ -309,16 +297,21 @@ class StageFilter implements RankedFilter {
   }
 
   async estimateRows(): Promise<number> {
+    return this.rule?.filterMayFail === true ? 1 : this.#estimateRows(this.#plan);
+  }
+
+  async #estimateRows(plan: QueryPlan): Promise<number> {
     const { view, run } = this.#deps;
-    if (this.#plan.id !== undefined || this.#testsAllVisible) return 1;
-    for (const list of this.#plan.lists) await list.indexInTurns(run);
-    const planner = new Planner(view, plannedQuery(this.#plan, ONLY_IDS), run);
+    if (plan.id !== undefined) return 1;
+    for (const list of plan.lists) await list.indexInTurns(run);
+    const planner = new Planner(view, plannedQuery(plan, ONLY_IDS), run);
     const { plans } = await planner.choose(undefined);
     return (await planner.estimate(plans)).rows;
   }
 
   async *documents(need: "whole" | "ids"): AsyncIterable<readonly StoredDocument[]> {
-    if (!this.#testsAllVisible) yield* this.#found(this.#plan, need);
+    // A plan would depend on hidden documents, and would decide whether an expression meets a document on which it fails.
+    if (this.rule?.filterMayFail !== true) yield* this.#found(this.#plan, need);
     else
       for await (const visible of this.#found(this.#deps.source.rule!, "whole"))
         yield await this.matching(visible);
@@ -341,11 +334,6 @@ class StageFilter implements RankedFilter {
       examined.documentsExamined += execution.meter.documentsExamined;
     }
   }
-}
-
-function cacheKeyOf(rule: FilterNode, { rows }: CollectionView): string | undefined {
-  if (rows.timestamp === undefined) return undefined;
-  return `${rows.timestamp} ${encodeBase64(encodeDocument(rule as DocumentValue, QUERY_LIMITS))}`;
 }
 
 function hasExpression(node: FilterNode): boolean {

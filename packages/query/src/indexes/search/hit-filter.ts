@@ -5,6 +5,8 @@
  * 2. If it is narrow, the ids of its documents are found first, and the search looks only at those.
  * 3. Otherwise the document of each match is read and tested.
  * 4. Once that has cost about as much as finding all documents of the filter would, their ids are found, and nothing more is read.
+ *
+ * Steps 2 and 4 depend on hidden documents, so a ruled caller's filter that may fail takes neither.
  */
 import { type DocumentValue, toHex } from "@kvs/codec/internal";
 import type { Query, Searcher } from "@kvs/search";
@@ -54,6 +56,12 @@ function equalValues(test: ValueTest): readonly DocumentValue[] | undefined {
   return isList && test.values.length <= VALUES_MAX ? test.values : undefined;
 }
 
+export interface Searchers {
+  readonly searcher: Searcher;
+  /** The same with the hidden documents, which it counts without reading any. Only an estimate of costs may use it. */
+  readonly whole: Searcher;
+}
+
 /**
  * The ids of all documents of the filter, if looking those up costs less than reading the matches until enough have passed it.
  *
@@ -61,21 +69,21 @@ function equalValues(test: ValueTest): readonly DocumentValue[] | undefined {
  */
 export async function narrowIdsOf(
   { filter, view, wanted, needsMeta }: RankedContext,
-  searcher: Searcher,
+  { searcher, whole }: Searchers,
   query: Query,
   clauses: readonly Query[],
 ): Promise<readonly Uint8Array[] | undefined> {
-  if (filter === undefined) return undefined;
-  const hasMatches = async (part: Query, count: number): Promise<boolean> =>
-    count <= searcher.documentCount && (await searcher.count(part, count)) >= count;
+  if (filter === undefined || filter.rule?.filterMayFail === true) return undefined;
+  const hasMatches = async (within: Searcher, part: Query, count: number): Promise<boolean> =>
+    count <= whole.documentCount && (await within.count(part, count)) >= count;
   const rows = Math.ceil(await filter.estimateRows());
   if (rows > NARROW.rows) return undefined;
   // Among n documents, n / rows are read for each hit. That is more than `rows` for all hits if n reaches this. Counts read every match.
   const amongMin = needsMeta ? 0 : Math.ceil(rows ** 2 / Math.max(1, wanted));
   const among: Query = clauses.length > 0 ? { type: "boolean", filter: clauses } : { type: "all" };
   const isCheaper =
-    (amongMin === 0 || (await hasMatches(among, amongMin))) &&
-    (await hasMatches(query, Math.max(rows, view.rows.thresholds.searchMatchDocuments)));
+    (amongMin === 0 || (await hasMatches(whole, among, amongMin))) &&
+    (await hasMatches(searcher, query, Math.max(rows, view.rows.thresholds.searchMatchDocuments)));
   const ids: Uint8Array[] = [];
   const isWhole = isCheaper && (await visitIds(filter, NARROW.bytes, (id) => ids.push(id)));
   return isWhole ? ids : undefined;
@@ -84,12 +92,13 @@ export async function narrowIdsOf(
 export class HitFilter {
   readonly #filter: RankedFilter;
   #reads = 0;
-  /** `Infinity` once the ids have proved too many. */
+  /** `Infinity` once the ids have proved too many, or if they must not be found. */
   #estimate: number | undefined;
   #ids: ReadonlySet<string> | undefined;
 
   constructor(filter: RankedFilter) {
     this.#filter = filter;
+    if (filter.rule?.filterMayFail === true) this.#estimate = Infinity;
   }
 
   /** Whether `mayKeep` is exact. */

@@ -2,9 +2,9 @@
  * One run of `$search` or `$searchMeta`.
  *
  * 1. The operator is translated into a query of terms, and the index is opened with its pending documents. For a
- *    ruled caller, the index is narrowed to the documents that the rule shows, with their own statistics.
+ *    ruled caller, the searcher tests the rule on the documents that it comes to, and sees only those that the rule shows.
  * 2. `Ranking` gives the ids of the matches in order. Counts, facets and sorts need no documents either.
- * 3. Only the documents that are returned are read, and those that a `filter` must test.
+ * 3. Only the documents that are returned are read, and those that a `filter` or a rule must test.
  */
 import { type AnyDocument, type DocumentValue, Long, documentOf, toHex } from "@kvs/codec/internal";
 import { type Soon, atOnce } from "@kvs/env";
@@ -13,6 +13,7 @@ import {
   type Match,
   type Query,
   type Searcher,
+  type Visibility,
   matches,
 } from "@kvs/search/internal";
 import { type DocumentMeta, asDouble, withMeta } from "../../language/document-meta.ts";
@@ -22,11 +23,11 @@ import { showValue } from "../../language/show-value.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { namesOf, withIndexedMembers } from "../indexed-members.ts";
 import { type PackedView, openPacked } from "../packed/packed-view.ts";
-import type { RankedContext, RankedCursor } from "../ranked-search.ts";
+import type { RankedContext, RankedCursor, RankedRule } from "../ranked-search.ts";
 import { COMPLETION_DOCUMENTS_MAX, type Completion, Completions } from "./completion.ts";
 import { type Facet, counterOf, requireValues } from "./facets.ts";
 import { Highlighter } from "./highlights.ts";
-import { HitFilter, clausesOf, narrowIdsOf } from "./hit-filter.ts";
+import { HitFilter, type Searchers, clausesOf, narrowIdsOf } from "./hit-filter.ts";
 import { Translation } from "./operators.ts";
 import { type Place, type Tokens, openTokens } from "./order.ts";
 import { Ranking } from "./ranking.ts";
@@ -63,13 +64,33 @@ export async function openSearch(
   });
   const whole = await openSearcher(index, packed, turns, tokens?.statistics);
   const searcher =
-    rule === undefined ? whole : await whole.subset(rule.visibleIds(), rule.cacheKey());
+    rule === undefined ? whole : whole.visibleTo(visibilityOf(rule, packed, context));
   const highlighter = await highlighterOf(stage, translation, searcher, context);
-  const { narrowed, query, isFiltered } = await applyFilter(context, searcher, translation);
+  const { narrowed, query, isFiltered } = await applyFilter(
+    context,
+    { searcher, whole },
+    translation,
+  );
   const queryOfFacet = (name: string): Query =>
     narrowed(new Translation(stage.holder, index, name));
   const search = { stage, translation, query, queryOfFacet, packed, searcher, highlighter };
   return new SearchCursor({ ...search, tokens, isFiltered }, context);
+}
+
+function visibilityOf(
+  rule: RankedRule,
+  packed: PackedView<AnalyzedDocument>,
+  { examined }: RankedContext,
+): Visibility {
+  return {
+    async isVisible(id) {
+      examined.documentsExamined++;
+      const document = await packed.documentOf(id);
+      return document !== undefined && !(await rule.isHidden(document));
+    },
+    estimateRows: () => rule.estimateRows(),
+    visibleIds: () => rule.visibleIds(),
+  };
 }
 
 async function highlighterOf(
@@ -85,7 +106,7 @@ async function highlighterOf(
 /** Lets the index test as much of the filter as it can. `narrowed` adds the filter's clauses to a query. */
 async function applyFilter(
   context: RankedContext,
-  searcher: Searcher,
+  searchers: Searchers,
   translation: Translation,
 ): Promise<
   Pick<OpenedSearch, "query" | "isFiltered"> & { narrowed: (each: Translation) => Query }
@@ -96,8 +117,8 @@ async function applyFilter(
   const narrowed = ({ query }: Translation): Query =>
     clauses.length === 0 ? query : { type: "boolean", must: [query], filter: clauses };
   const query = narrowed(translation);
-  const ids = isDone ? undefined : await narrowIdsOf(context, searcher, query, clauses);
-  if (ids !== undefined) await searcher.restrictTo(ids);
+  const ids = isDone ? undefined : await narrowIdsOf(context, searchers, query, clauses);
+  if (ids !== undefined) await searchers.searcher.restrictTo(ids);
   return { narrowed, query, isFiltered: isDone || ids !== undefined };
 }
 
