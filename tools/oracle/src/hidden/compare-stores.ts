@@ -1,6 +1,7 @@
 /**
  * Two stores differ only in documents that are hidden from Ada, and a third has none of those. Her answers and errors must be the
- * same in the first two, and equal those of an administrator in the third.
+ * same in the first two, and equal those of an administrator in the third. A text search scores in another way for an
+ * administrator, so the third store gives her own answer to a call that depends on those scores.
  */
 import type { DocumentValue } from "@kvs/codec";
 import { ignoreFailure } from "@kvs/env/internal";
@@ -49,7 +50,8 @@ export async function compareStores(
   const before = show((await Promise.all(stores.map(hiddenIn))) as DocumentValue);
   for (const [at, call] of drawn.calls.entries()) {
     const protocol = protocols[at % protocols.length]!;
-    const outcomes = await Promise.all(callers.map((each) => each[protocol]!(name, call)));
+    const asked = call.usesSearchScores === true ? callers : callers.with(2, stores[2]!.trusted);
+    const outcomes = await Promise.all(asked.map((each) => each[protocol]!(name, call)));
     if (outcomes[0] === undefined) continue;
     tally.requests[protocol] = (tally.requests[protocol] ?? 0) + 1;
     tally.forms[drawn.form] = (tally.forms[drawn.form] ?? 0) + 1;

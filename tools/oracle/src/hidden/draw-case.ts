@@ -16,11 +16,13 @@ import {
   thenById,
 } from "../scenario.ts";
 import { FORMS, type Form, HIDDEN_FIELDS, drawRules } from "./draw-rules.ts";
-import { drawSearches } from "./draw-searches.ts";
+import { WIDE_DOCUMENT, drawSearches } from "./draw-searches.ts";
 
 /** `get` and `delete` have an id as their operand, `search` its options, and `complete` its text. */
 export type RuledCall = Omit<Call, "method"> & {
   readonly method: Method | "get" | "delete" | "page" | "search" | "complete";
+  /** Whether its answer depends on the scores of a search index. */
+  readonly usesSearchScores?: true;
 };
 
 export interface RuledCase {
@@ -77,9 +79,10 @@ export function drawCase(seed: number, number: number, callCount: number): Ruled
     shown: documents.map((document) =>
       documentOf([...entriesIn(document), ["team", pick(random, teams)]]),
     ),
-    hidden: [1 + random.below(8), 20 + random.below(80)].map((length) =>
-      Array.from({ length }, (_, at) => drawHidden(random, models, at)),
-    ),
+    hidden: [1 + random.below(8), 20 + random.below(80)].map((length) => [
+      ...Array.from({ length }, (_, at) => drawHidden(random, models, at)),
+      ...(kind === "searches" && length >= 20 ? [drawHidden(random, [WIDE_DOCUMENT], length)] : []),
+    ]),
     calls: asked
       .flatMap((call) => [
         settled(random, call),

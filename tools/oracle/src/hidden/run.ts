@@ -31,11 +31,10 @@ export async function runHidden({
     [] as Store[],
   ];
   held.defer(() => rmSync(parent, { recursive: true, force: true }));
-  for (const [at, isRuled] of [true, true, false].entries())
+  for (let at = 0; at < 3; at++)
     stores.push(
       await (isEmbedded ? openEmbedded : startServer)(held, {
         folder: join(parent, String(at)),
-        isRuled,
         hasShortcuts,
       }),
     );

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
-import type { Database } from "@kvs/protocol";
+import type { Database, RuledDatabase } from "@kvs/protocol";
 import { open } from "@kvs/query";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { MongoClient } from "mongodb";
@@ -16,30 +16,31 @@ export interface Store {
   readonly callers: Readonly<Record<string, Caller>>;
   /** Callers without claims. */
   readonly visitors: Readonly<Record<string, Caller>>;
+  /** The administrator's callers. */
+  readonly trusted: Readonly<Record<string, Caller>>;
 }
 
 export interface StoreOptions {
   readonly folder: string;
-  /** Whether the callers are Ada and visitors, or an administrator. */
-  readonly isRuled: boolean;
   readonly hasShortcuts: boolean;
 }
 
 export async function openEmbedded(
   held: AsyncDisposableStack,
-  { isRuled, hasShortcuts }: StoreOptions,
+  { hasShortcuts }: StoreOptions,
 ): Promise<Store> {
   const db = held.use(await open(":memory:", { shortcutsOff: hasShortcuts ? [] : ["all"] }));
   return {
     administrator: db,
-    callers: { embedded: nativeCaller(isRuled ? db.as({ sub: ADA }) : db) },
-    visitors: { embedded: nativeCaller(isRuled ? db.as({}) : db) },
+    callers: { embedded: nativeCaller(db.as({ sub: ADA })) },
+    visitors: { embedded: nativeCaller(db.as({})) },
+    trusted: { embedded: nativeCaller(db) },
   };
 }
 
 export async function startServer(
   held: AsyncDisposableStack,
-  { folder, isRuled, hasShortcuts }: StoreOptions,
+  { folder, hasShortcuts }: StoreOptions,
 ): Promise<Store> {
   mkdirSync(folder, { recursive: true });
   const passwordFile = join(folder, "root.password");
@@ -67,28 +68,35 @@ export async function startServer(
       }),
     );
   const administrator = await logIn("root");
-  await administrator
-    .users()
-    .create(ADA, { password: PASSWORD, roles: [isRuled ? "ruled@app" : "admin"] });
-  const auth = { username: ADA, password: PASSWORD };
-  const driver = held.use(
-    new MongoClient(`mongodb://127.0.0.1:${server.mongodbPort}`, {
-      auth,
-      forceServerObjectId: true,
-      bsonRegExp: true,
-    }),
-  );
+  await administrator.users().create(ADA, { password: PASSWORD, roles: ["ruled@app"] });
   const url = `http://127.0.0.1:${server.port}/v1/databases/app`;
-  const callers = {
-    native: nativeCaller(await logIn(ADA)),
-    as: nativeCaller(isRuled ? administrator.as({ sub: ADA }) : administrator),
-    http: httpCaller(url, `Basic ${btoa(`${ADA}:${PASSWORD}`)}`),
-    mongodb: driverCaller(driver.db("app")),
+  const callersOf = (
+    username: string,
+    native: RuledDatabase,
+    acting: RuledDatabase,
+  ): Store["callers"] => {
+    const driver = held.use(
+      new MongoClient(`mongodb://127.0.0.1:${server.mongodbPort}`, {
+        auth: { username, password: PASSWORD },
+        forceServerObjectId: true,
+        bsonRegExp: true,
+      }),
+    );
+    return {
+      native: nativeCaller(native),
+      as: nativeCaller(acting),
+      http: httpCaller(url, `Basic ${btoa(`${username}:${PASSWORD}`)}`),
+      mongodb: driverCaller(driver.db("app")),
+    };
   };
-  const visitors = {
-    native: isRuled ? nativeCaller(await logIn()) : callers.native,
-    as: nativeCaller(isRuled ? administrator.as({}) : administrator),
-    http: isRuled ? httpCaller(url) : callers.http,
+  return {
+    administrator,
+    callers: callersOf(ADA, await logIn(ADA), administrator.as({ sub: ADA })),
+    visitors: {
+      native: nativeCaller(await logIn()),
+      as: nativeCaller(administrator.as({})),
+      http: httpCaller(url),
+    },
+    trusted: callersOf("root", administrator, administrator),
   };
-  return { administrator, callers, visitors };
 }

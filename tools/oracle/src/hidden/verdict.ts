@@ -16,7 +16,7 @@ const NUMBER = /(?:new )?Decimal128\(.([^"']+).\)|\{ '\$number\w+': '([^']+)' \}
  * The plan of a query depends on all documents, which the guide lists as a leak. It decides which visible document fails first,
  * which of several equal numbers `distinct` keeps, and the order of the fields that come from an index.
  *
- * @param outcomes Ada's in two stores, and the administrator's.
+ * @param outcomes Ada's in two stores, and the one of the store without hidden documents.
  */
 export function verdictOn(
   { method, options }: RuledCall,
