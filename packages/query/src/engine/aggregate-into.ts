@@ -74,17 +74,29 @@ export class AggregateInto {
     const { rows } = this.#documents;
     const call = rows.begin(false);
     try {
-      // A pipeline that is refused does not make its collection.
       const isOut = await this.#withResults(this.#documents, async ({ writer }) => writer.isOut);
-      const isAtomic = this.#request.atomicity !== "document";
-      if (isAtomic || this.#readsTarget) {
-        const hasWritten = await this.#inOneCommit(!isAtomic).catch(unlessTooLarge);
-        if (hasWritten !== undefined) return hasWritten;
-      }
-      return await (isOut ? whileMoved(() => this.#replaceTarget()) : this.#merge(isAtomic));
+      const hasWritten = await this.#write(isOut);
+      if (!hasWritten) await this.#createTarget();
+      return hasWritten;
     } finally {
       rows.end(call);
     }
+  }
+
+  async #write(isOut: boolean): Promise<boolean> {
+    const isAtomic = this.#request.atomicity !== "document";
+    if (isAtomic || this.#readsTarget) {
+      const hasWritten = await this.#inOneCommit(!isAtomic).catch(unlessTooLarge);
+      if (hasWritten !== undefined) return hasWritten;
+    }
+    return isOut ? whileMoved(() => this.#replaceTarget()) : this.#merge(isAtomic);
+  }
+
+  /** A pipeline that succeeds has a target afterwards, even if it has no results. */
+  async #createTarget(): Promise<void> {
+    const { database, spaces } = this.#documents.resolver;
+    await this.#targetSpace();
+    await spaces.ensure(database, "collection", this.#request.into);
   }
 
   async #merge(isAtomic: boolean): Promise<boolean> {
@@ -116,7 +128,7 @@ export class AggregateInto {
     });
   }
 
-  /** Returns the space of the target, which it creates if that is missing or was dropped. */
+  /** Returns the space of the target, which the first write creates. Only a gateway's target is created here. */
   #targetSpace(): Promise<number> {
     const { into } = this.#request;
     const { resolver } = this.#documents;
@@ -153,7 +165,6 @@ export class AggregateInto {
         for await (const list of listsOf(stream))
           await writeInParts(list, write, { rows, context: this.#context });
       });
-    await this.#deps.collections.createImplied(collection, this.#context);
     await this.#deps.collections.replace(collection, fill, this.#context);
     return true;
   }
@@ -180,7 +191,7 @@ export class AggregateInto {
       writtenCount += count;
     };
     try {
-      await this.#targetSpace();
+      await this.#documents.space(this.#request.into); // refuses a view
       await this.#withResults(documents, async (results) => {
         await results.writer.begin(this.#targetIn(documents, results));
         for await (const list of listsOf(results.stream))

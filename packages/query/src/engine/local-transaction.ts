@@ -317,6 +317,9 @@ export class LocalTransaction
     this.#across.notePrepare(request);
     try {
       this.#created?.refusePrepare();
+      // The decision cannot create a collection, because it is applied without the engine.
+      const creating = this.#transaction.unlockedRows();
+      if (creating.length > 0) await this.#deps.spaces.createAll(creating);
       await this.#prepared().prepare(this.#transaction, globalId, coordinator);
     } catch (error) {
       await this.#transaction.rollback(); // as a commit that fails

@@ -18,7 +18,7 @@ import {
   collectionMoved,
   whileMoved,
 } from "../indexes/named-writes.ts";
-import type { SpaceList } from "../indexes/space-list.ts";
+import type { CreatingRow, SpaceList } from "../indexes/space-list.ts";
 import type { RowAccess } from "../rows/row-access.ts";
 
 /** What a name stood for when it was looked up. A view has no case here, because its lookup fails with `COLLECTION_IS_VIEW`. */
@@ -50,8 +50,8 @@ export class CollectionResolver {
   }
 
   /**
-   * @param creates Whether an absent collection is created. The creation begins within the call, so that a later lookup of
-   *   the name waits for it.
+   * @param creates Whether an absent collection gets a space, for a write that will create it. That begins within the call,
+   *   so that a later lookup of the name waits for it.
    * @throws {KvsError} `QUERY_BAD_NAME`, `COLLECTION_IS_VIEW`.
    */
   resolve(name: string, creates: boolean): Soon<ResolvedCollection> {
@@ -72,7 +72,7 @@ export class CollectionResolver {
     checkCollectionName(name);
     const { database, rows, spaces } = this;
     if (!creates) return spaces.findFor(rows, database, "collection", name);
-    return newCatalogsOf(rows)?.catalogOf(name)?.space ?? spaces.ensureFor(rows, database, name);
+    return newCatalogsOf(rows)?.catalogOf(name)?.space ?? spaces.reserveFor(rows, database, name);
   }
 
   /** The type that `resolve` is likely to find. This reads nothing, and takes a name that is not cached for `documents`. */
@@ -87,6 +87,12 @@ export class CollectionResolver {
     // A space gets its collation when its collection is created, and keeps it.
     const hasSameCollation = (this.#collationOf(space) === undefined) === (collation === undefined);
     if (this.#typeOf(space) !== type || !hasSameCollation) throw collectionMoved(name);
+  }
+
+  /** As `SpaceList.creatingRow`, unless the transaction creates the collection by `NewCollections`. */
+  creatingRow(space: number): CreatingRow | undefined {
+    if (newCatalogsOf(this.rows)?.catalogOf(space) !== undefined) return undefined;
+    return this.spaces.creatingRow(space);
   }
 
   /** What to add to a stored version to get the `_version`. @throws {KvsError} as `requireUnchanged`. */

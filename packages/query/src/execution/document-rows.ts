@@ -227,6 +227,7 @@ export class DocumentRows {
       rows,
       catalogs,
       requireNamed,
+      creatingRow: () => this.resolver.creatingRow(space),
       bypassesValidation,
       marksReplaced,
       part,

@@ -8,6 +8,8 @@ import { PendingWrites } from "../indexes/packed/pending-writes.ts";
 import { REPLACEMENT_NOTE } from "../language/update/update-trace.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
+import { rowRange } from "../rows/rows.ts";
+import type { CreatingRow } from "../indexes/space-list.ts";
 import { isAccepted } from "../indexes/collection-schema.ts";
 import { withDefaults } from "./declared-defaults.ts";
 import { OrderedWrite } from "./ordered-writes.ts";
@@ -21,6 +23,8 @@ export interface CollectionRows {
   readonly catalogs: Catalogs;
   /** Throws `COLLECTION_MOVED` if the name no longer stands for what the write has found. Absent for work that uses no name. */
   readonly requireNamed?: () => void;
+  /** As `SpaceList.creatingRow`. Absent for work that uses no name. */
+  readonly creatingRow?: () => CreatingRow | undefined;
   readonly bypassesValidation?: boolean;
   /** Tells whether an update may remove fields on purpose, which their defaults must not undo. */
   readonly update?: { readonly mayRemoveFields: boolean } | undefined;
@@ -90,12 +94,28 @@ function withCatalog(
 ): Evaluation | Promise<Evaluation> {
   target.requireNamed?.();
   assert(catalog.series === undefined, "a time series has no rows of documents");
-  const derive = (): Evaluation | Promise<Evaluation> =>
-    catalog.order === undefined
-      ? withEntries(target, catalog, changes)
-      : withOrder(target, catalog, changes);
+  const creating = target.creatingRow?.();
+  const derive = (): Evaluation | Promise<Evaluation> => {
+    const deriving =
+      catalog.order === undefined
+        ? withEntries(target, catalog, changes)
+        : withOrder(target, catalog, changes);
+    if (creating === undefined || changes.every(({ type }) => type === "delete")) return deriving;
+    return andThen(deriving, (write) => withCreation(target, write, creating));
+  };
   if (catalog.schemas.length === 0 || target.bypassesValidation === true) return derive();
   return enforce(target, catalog, changes).then(derive);
+}
+
+/** Makes the commit of a write create its collection. */
+function withCreation(
+  { rows, space }: CollectionRows,
+  write: DependentWrite,
+  row: CreatingRow,
+): DependentWrite {
+  if (rows.type === "store") return { ...write, mutations: [row, ...write.mutations] };
+  rows.writer.putUnlocked(row.key, row.value, rowRange(space, undefined, undefined));
+  return write;
 }
 
 function withEntries(

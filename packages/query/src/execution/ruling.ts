@@ -138,14 +138,15 @@ export class RuleReader {
       for (const document of documents) if (await ruled.shows(document)) yield document;
   }
 
-  /** `undefined` unless the name is that of an ordinary collection. */
+  /**
+   * `undefined` unless the name has the space of an ordinary collection. A reserved space counts,
+   * so that a transaction that reads it conflicts with its first document.
+   */
   async spaceOf(name: string): Promise<number | undefined> {
     const listed = readListed(
       await this.#view.read(listKey(this.#resolver.database, "collection", name)),
     );
-    return (listed.isDropped ?? listed.isView ?? listed.isSeries) === true
-      ? undefined
-      : listed.space;
+    return (listed.isView ?? listed.isSeries) === true ? undefined : listed.space;
   }
 
   /** @returns `undefined` if the collection is missing. */

@@ -79,8 +79,8 @@ export interface CatalogChanges {
   readonly entries: ReadonlyMap<number, CatalogEntry | undefined>;
   /** Further rows of the commit. */
   readonly rows?: readonly Mutation[];
-  /** Is called before the commit is proposed, with a promise of its end. */
-  readonly proposing?: (decided: Promise<void>) => void;
+  /** Is called between the outdating of the catalogs and the proposal, with a promise of the commit's end. */
+  readonly proposing?: (decided: Promise<void>) => Promise<void>;
 }
 
 export interface StoredIndex {
@@ -416,7 +416,7 @@ export class Catalogs extends ManyFields {
       const mutations = [...rows, ...Array.from(entries, mutationOf)];
       if (mutations.length === 0) return [];
       await this.#outdate(spaces, decided.promise);
-      proposing?.(decided.promise);
+      if (proposing !== undefined) await proposing(decided.promise);
       return mutations;
     };
     try {

@@ -9,7 +9,7 @@ import {
   keyPrefixRange,
   readValueKey,
 } from "@kvs/codec/internal";
-import { KvsError, type Soon, andThen, quote } from "@kvs/env/internal";
+import { KvsError, type Soon, andThen, ignoreFailure, quote } from "@kvs/env/internal";
 import { type CollectionDescription, protocolError } from "@kvs/protocol/internal";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn/internal";
 import { Catalogs } from "./catalog.ts";
@@ -21,6 +21,7 @@ import {
   FIRST_SPACE,
   SPACE_CATALOG,
   SPACE_LIST,
+  SPACE_VERSIONS,
   keyOfRow,
   rowKey,
   rowRange,
@@ -54,6 +55,12 @@ export interface Listed {
 /** Stands in `movedAt` for the version of the row itself, which its writer cannot know. */
 export const MOVED_NOW = 0;
 
+/** The row of the list that makes a collection exist, in a space that was reserved for it. */
+export type CreatingRow = Extract<Mutation, { type: "put" }>;
+
+/** No row has this key, so a commit that deletes it changes nothing. */
+const BARRIER_KEY = rowKey(SPACE_VERSIONS, new Uint8Array(0));
+
 interface Place {
   readonly database: string;
   readonly kind: SpaceKind;
@@ -69,6 +76,8 @@ interface Named extends Place {
   listed: Listed;
   /** The newest timestamp when its row was last read. */
   readAt: Timestamp;
+  /** Whether a write has taken its `creatingRow`. */
+  hasCreators: boolean;
 }
 
 /**
@@ -82,6 +91,12 @@ interface Named extends Place {
  * 3. A read counts if its name has the same space afterwards. A write asks `requireNamed` when it has its catalog, which
  *    the change outdates too. Both begin again otherwise.
  * 4. A transaction commits only while its names keep their spaces. One that only reads has the names of its moment.
+ *
+ * A write into a missing collection only reserves a space, which `isDropped` marks, so a failure leaves no collection:
+ *
+ * 5. The batch of each such write also has the name's row without that mark. All these writes store the same value, and take
+ *    no lock for it. With a lock, the first writers of a collection would wait for each other's syncs.
+ * 6. So the name's lock does not keep a collection missing. A change that relies on that asks `isStillMissing`.
  */
 export class SpaceList {
   readonly catalogs: Catalogs;
@@ -171,16 +186,52 @@ export class SpaceList {
     return this.#reliedOn(rows, name, this.#unlessView(space), again);
   }
 
-  /** As `ensure`, for a collection that these rows write. */
-  ensureFor(rows: RowAccess, database: string, name: string): number | Promise<number> {
-    const space = this.ensure(database, "collection", name);
+  /** As `reserve`, for a collection that these rows write. @throws {KvsError} `COLLECTION_IS_VIEW`. */
+  reserveFor(rows: RowAccess, database: string, name: string): number | Promise<number> {
+    const space = this.#unlessView(this.#ensure(database, "collection", name, true));
     if (rows.type === "store") return space;
-    return this.#reliedOn(rows, name, space, () => this.ensureFor(rows, database, name));
+    return this.#reliedOn(rows, name, space, () => this.reserveFor(rows, database, name));
+  }
+
+  /**
+   * Returns the row of rule 5, or `undefined` if the collection is known to exist. Call it when the
+   * write has its catalog, which any other change of the name outdates.
+   */
+  creatingRow(space: number): CreatingRow | undefined {
+    const named = this.#bySpace.get(space);
+    if (named?.listed.isDropped !== true) return undefined;
+    const { key } = named;
+    const listed = { ...named.listed, isDropped: undefined };
+    const row = this.#rows.read(key);
+    if (row instanceof Promise) row.catch(ignoreFailure); // a later write finds the page in the cache
+    const stored = row instanceof Promise ? {} : readListed(row);
+    if (stored.space === space && stored.isDropped !== true) return void (named.listed = listed);
+    named.hasCreators = true;
+    return { type: "put", key, value: encodeDocument(listed as DocumentObject) };
+  }
+
+  /** Creates the collections of these results of `creatingRow`, each in a commit of its own. */
+  async createAll(rows: readonly Mutation[]): Promise<void> {
+    for (const { key } of rows) {
+      const [database, , name] = decodeKey(keyOfRow(key)) as ListEntry["parts"];
+      await this.ensure(database, "collection", name);
+    }
+  }
+
+  /**
+   * Rule 6. Call it with the lock of the name, once the catalog of its space is outdated. No further
+   * write can be proposed then, and an empty commit waits for those that have been.
+   */
+  async isStillMissing(space: number): Promise<boolean> {
+    const named = this.#bySpace.get(space);
+    if (named?.hasCreators !== true) return true;
+    await this.#rows.write([], () => [{ type: "delete", key: BARRIER_KEY }], undefined, UNORDERED);
+    return readListed(await this.#rows.readForWrite(named.key)).isDropped === true;
   }
 
   /** The space, made if there is none. A collection exists from then on. @throws {KvsError} `COLLECTION_IS_VIEW`. */
   ensure(database: string, kind: SpaceKind, name: string): number | Promise<number> {
-    return this.#unlessView(this.#ensure(database, kind, name));
+    return this.#unlessView(this.#ensure(database, kind, name, false));
   }
 
   #unlessView<S extends number | undefined>(space: S | Promise<S>): S | Promise<S> {
@@ -189,20 +240,22 @@ export class SpaceList {
     return named?.listed.isView === true ? Promise.reject(isView(named.name)) : space;
   }
 
-  #ensure(database: string, kind: SpaceKind, name: string): number | Promise<number> {
+  /** @param isHidden Whether a reserved space is enough. */
+  #ensure(database: string, kind: SpaceKind, name: string, isHidden: boolean): Soon<number> {
     const making = this.#beingMade(database, kind, name);
-    if (making !== undefined) return making;
+    if (making !== undefined && (isHidden || kind === "kv")) return making;
+    if (making !== undefined) return making.then(() => this.#ensure(database, kind, name, false));
     const known = this.#named(database, kind, name);
-    if (known !== undefined && known.listed.isDropped !== true) return known.space;
+    if (known !== undefined && (isHidden || known.listed.isDropped !== true)) return known.space;
     const label = lockKey(database, kind, name);
-    const made = this.#make({ database, kind, name }, false)
+    const made = this.#make({ database, kind, name }, isHidden)
       .catch(this.#explain)
       .finally(() => this.#making.delete(label));
     this.#making.set(label, made);
     return made;
   }
 
-  /** A space may be known meanwhile: a collection that was emptied in place has kept its own. */
+  /** A space may be known meanwhile: a reserved collection has its own before it is created. */
   #beingMade(database: string, kind: SpaceKind, name: string): Promise<number> | undefined {
     return this.#making.size === 0 ? undefined : this.#making.get(lockKey(database, kind, name));
   }
@@ -484,7 +537,16 @@ export class SpaceList {
     this.#forget(known);
     if (space === undefined) return;
     this.#forget(this.#bySpace.get(space));
-    const named = { ...place, space, key, version, isCurrent: true, listed, readAt };
+    const named = {
+      ...place,
+      space,
+      key,
+      version,
+      isCurrent: true,
+      listed,
+      readAt,
+      hasCreators: false,
+    };
     this.#known.set(label, named);
     this.#bySpace.set(space, named);
   }

@@ -147,7 +147,7 @@ export interface TransactionAccess extends CommonAccess {
   readonly type: "transaction";
   readonly transactionId: string;
   /** The transaction's owner and state. It is the same object for all its requests. */
-  readonly writer: Pick<Transaction, "shareOwner" | "isOpen" | "isDecided">;
+  readonly writer: Pick<Transaction, "shareOwner" | "isOpen" | "isDecided" | "putUnlocked">;
   /** Whether `atomically` has begun the transaction for one request. */
   readonly isImplicit: boolean;
   readonly isReadOnly: boolean;

@@ -244,7 +244,7 @@ export class CommitPipeline {
       if (queries !== undefined) await queries.testInTurns();
       this.#validate(committing);
       // A short batch is encoded in this turn, so a conflict wastes no encoding.
-      const batch = long ?? this.#encodeNow((writer) => writes.encode(writer));
+      const batch = long ?? this.#encodeNow((writer) => writes.encode(writer, committing.unlocked));
       const history: Commit["history"] = () => writes.pastWrites();
       assert(this.#validatedAge === owner.age, "nothing comes between validation and proposal");
       decided = this.#propose({ batch, keys: writes.writtenKeys(), number, owner, history });
@@ -470,7 +470,7 @@ export class CommitPipeline {
         if (window.isWrittenAfter(lockKey, timestamp)) throw conflict(owner, { lockKey });
       }
     }
-    return writes.encodeInTurns(this.#turns);
+    return writes.encodeInTurns(this.#turns, committing.unlocked);
   }
 
   /**

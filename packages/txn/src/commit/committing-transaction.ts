@@ -1,5 +1,6 @@
 /** A transaction as the commit pipeline sees it. `Transaction` describes the members. */
 import type { KvsError } from "@kvs/env";
+import type { Mutation } from "../base/batch-format.ts";
 import type { Timestamp } from "../base/timestamp.ts";
 import type { FilteredReads } from "../isolation/filtered-reads.ts";
 import type { ReadSet } from "../isolation/read-set.ts";
@@ -24,6 +25,8 @@ export interface CommittingTransaction<Owner = TransactionOwner> {
    * commit does not check them for conflicts.
    */
   readonly unchecked: ReadonlySet<string> | undefined;
+  /** The rows of `Transaction.putUnlocked`, which are in the batch but not in `writes`. */
+  readonly unlocked: readonly Mutation[];
   /** The transaction's read set. `undefined` unless the transaction is serializable. */
   readonly reads: ReadSet | undefined;
   readonly queries: FilteredReads | undefined;

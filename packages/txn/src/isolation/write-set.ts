@@ -7,7 +7,12 @@ import {
   type TurnBudget,
   assert,
 } from "@kvs/env/internal";
-import { type Mutation, encodeDistinctInTurns, writeMutation } from "../base/batch-format.ts";
+import {
+  MAIN_TREE,
+  type Mutation,
+  encodeDistinctInTurns,
+  writeMutation,
+} from "../base/batch-format.ts";
 import { type PastWrite, type LockKeySet, type WrittenKeys } from "../store/commit-log.ts";
 import {
   type LockKeyRange,
@@ -176,6 +181,11 @@ export class WriteSet {
     this.#sorted = undefined;
   }
 
+  /** Whether a key of the range is written. Unlike `namesIn`, it sorts nothing. */
+  hasAnyIn(range: LockKeyRange): boolean {
+    return this.#places.keys().some((lockKey) => isInRange(lockKey, range));
+  }
+
   /** Names written in a range, in order. */
   namesIn(range: LockKeyRange): string[] {
     if (this.#sorted === undefined || this.#hasNewKeys) {
@@ -194,26 +204,31 @@ export class WriteSet {
     return sorted.slice(first, end);
   }
 
-  /** Encodes all of it as a batch. */
-  encode(writer: ByteWriter): void {
+  /** Encodes all of it as a batch. @param more Mutations of other keys, which are added. */
+  encode(writer: ByteWriter, more: readonly Mutation[] = []): void {
     writer.reset();
-    writer.varint(this.#places.size);
+    writer.varint(this.#places.size + more.length);
+    for (const row of more) {
+      const value = row.type === "put" ? row.value : undefined;
+      writeMutation(writer, row.tree ?? MAIN_TREE, row.key, value);
+    }
     for (const [lockKey, place] of this.#places) {
       writeMutation(writer, treeOfLockKey(lockKey), keyOfLockKey(lockKey), this.#valueAt(place));
     }
   }
 
   /** As `encode`, over as many turns as it takes. Nothing is written or taken back meanwhile. */
-  encodeInTurns(turns: TurnBudget): Promise<Uint8Array> {
+  encodeInTurns(turns: TurnBudget, more: readonly Mutation[] = []): Promise<Uint8Array> {
     return encodeDistinctInTurns(
-      this.mutations(),
-      { count: this.size, bytes: this.sizeBytes },
+      this.mutations(more),
+      { count: this.size + more.length, bytes: this.sizeBytes },
       turns,
     );
   }
 
-  /** The latest write of each key. The values are views. */
-  *mutations(): Generator<Mutation, void, undefined> {
+  /** The latest write of each key, after `more`. The values are views. */
+  *mutations(more: readonly Mutation[] = []): Generator<Mutation, void, undefined> {
+    yield* more;
     for (const [lockKey, place] of this.#places) {
       const [tree, key, value] = [
         treeOfLockKey(lockKey),

@@ -187,13 +187,14 @@ export class DraftedWrite {
     );
   }
 
-  async #mutationsOf({ writes, holdsMemory }: CommittingTransaction): Promise<Mutation[]> {
+  async #mutationsOf(draft: CommittingTransaction): Promise<Mutation[]> {
+    const { writes, unlocked, holdsMemory } = draft;
     // Later writes wait behind this one, and may hold the memory that it asks for.
     const owner = { isAwaited: true };
     if (holdsMemory)
       this.#commitMemory = await this.#deps.context.writeMemory!.take(owner, writes.sizeBytes);
     const mutations: Mutation[] = [];
-    await this.#forEach(writes.mutations(), (mutation) => mutations.push(mutation));
+    await this.#forEach(writes.mutations(unlocked), (mutation) => mutations.push(mutation));
     return mutations;
   }
 

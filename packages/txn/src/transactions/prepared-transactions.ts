@@ -241,7 +241,8 @@ export class PreparedTransactions {
       this.#held.set(globalId, { ...pinned, owner, preparedAt, slot, memory });
       transaction.handOver(globalId);
     };
-    const committing = transaction.beginCommit();
+    // A prepared transaction locks every row of its batch until it is decided.
+    const committing = { ...transaction.beginCommit(), unlocked: [] };
     try {
       takeOver(await pipeline.prepare(committing, preparation));
     } catch (error) {

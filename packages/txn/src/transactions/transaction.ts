@@ -7,7 +7,7 @@ import {
   isKvsError,
   requireBytes,
 } from "@kvs/env/internal";
-import { MAIN_TREE, checkSizes } from "../base/batch-format.ts";
+import { MAIN_TREE, type Mutation, checkSizes } from "../base/batch-format.ts";
 import { type WriteNumber } from "../store/commit-log.ts";
 import { type LockOwner } from "../isolation/lock-table.ts";
 import { type Requester } from "../isolation/lock-wait.ts";
@@ -26,7 +26,7 @@ import {
   type RowFilter,
   type RowTest,
 } from "../isolation/filtered-reads.ts";
-import { lockKeyOf, lockKeyRangeOf } from "../isolation/lock-key.ts";
+import { type LockKeyRange, lockKeyOf, lockKeyRangeOf } from "../isolation/lock-key.ts";
 import type { TransactionContext } from "./transaction-context.ts";
 import { type ResolvedTransactionOptions } from "../isolation/transaction-options.ts";
 import { type Footprint, ReadSet } from "../isolation/read-set.ts";
@@ -61,6 +61,7 @@ type Following = "from-lock" | "from-start";
 
 /** Longer writes are encoded over several turns. */
 const LONG_WRITES_BYTES: number = 1 << 20;
+const NO_ROWS: readonly Mutation[] = [];
 
 /**
  * A group of reads and writes that take effect atomically. Begin it with `Transactions.begin`, and
@@ -99,6 +100,8 @@ export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposa
   #catalogs: Set<CatalogDependency> | undefined;
   /** Keys that it may write although another has written them since its snapshot: see `claim` and `ensure`. */
   #unchecked: Set<string> | undefined;
+  /** See `putUnlocked`. By lock key. */
+  #unlocked: Map<string, { readonly row: Mutation; readonly range: LockKeyRange }> | undefined;
   /** Whether its commit goes before the writes that were called for earlier: see `claim`. */
   #isUnordered = false;
   #snapshot: Snapshot | undefined;
@@ -596,6 +599,29 @@ export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposa
 
   /**
    * Internal to KVS.
+   * Adds a row of the main tree to the commit, if the transaction then has a write in `range`. The
+   * row is neither locked nor checked for conflicts, and the transaction does not see it. Use it
+   * only for a row whose value cannot change unless a catalog of `dependOn` does. A prepared
+   * transaction omits the row.
+   */
+  putUnlocked(key: Uint8Array, value: Uint8Array, range: KeyInterval): void {
+    const entry = { row: { type: "put", key, value }, range: lockKeyRangeOf(range) } as const;
+    (this.#unlocked ??= new Map()).set(lockKeyOf(MAIN_TREE, key), entry);
+  }
+
+  /**
+   * Internal to KVS.
+   * Returns the rows of `putUnlocked` that a commit would write now.
+   */
+  unlockedRows(): readonly Mutation[] {
+    if (this.#unlocked === undefined) return NO_ROWS;
+    return [...this.#unlocked.values()]
+      .filter(({ range }) => this.#writes.hasAnyIn(range))
+      .map(({ row }) => row);
+  }
+
+  /**
+   * Internal to KVS.
    * Records that the transaction's writes depend on a metadata row, such as the list of a
    * collection's indexes. At every isolation level, the transaction can commit only while that row
    * is unchanged.
@@ -717,6 +743,7 @@ export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposa
       writes,
       checkedWrites: unchecked === undefined ? writes : without(writes, unchecked),
       unchecked,
+      unlocked: this.unlockedRows(),
       reads: this.#reads,
       queries: this.#queries,
       catalogs: this.#catalogs,

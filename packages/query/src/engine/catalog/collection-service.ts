@@ -307,7 +307,8 @@ export class CollectionService {
     context: RequestContext,
   ): Promise<void> {
     const { catalogs } = this.#spaces;
-    const before = await this.#entryWithoutBuilds(collection, context.signal);
+    const implied = await this.#impliedEntry(collection, context);
+    const before = implied ?? (await this.#entryWithoutBuilds(collection, context.signal));
     const indexes: StoredIndex[] = [];
     for (const index of livingIndexes(before)) {
       const rule = ruleOfNewIndex(index.definition);
@@ -315,7 +316,8 @@ export class CollectionService {
     }
     const space = await this.#spaces.takeNumber();
     const decide = ([found]: readonly Found[]): Outcome[] => {
-      const { listed, entry } = found!;
+      const { listed, exists } = found!;
+      const entry = (exists ? undefined : implied) ?? found!.entry;
       if (listed.isView === true) throw isView(collection);
       if (compareValues(rulesOf(entry), rulesOf(before)) !== 0) return [];
       const { collation, isSeries } = listed;
@@ -337,6 +339,16 @@ export class CollectionService {
     } finally {
       catalogs.release(space);
     }
+  }
+
+  /** The catalog that `createImplied` would store, or `undefined` if it would create nothing. */
+  async #impliedEntry(
+    name: string,
+    { insertionOrder }: RequestContext,
+  ): Promise<CatalogEntry | undefined> {
+    if (insertionOrder !== true || (await this.#describe(name)) !== undefined) return undefined;
+    const options = checkedOptions({}, true);
+    return { indexes: await hiddenIndexes(options, this.#spaces), options };
   }
 
   /** Waits for the indexes that are being built: whoever waits for one of them knows it by its space. */
@@ -449,7 +461,11 @@ export class CollectionService {
         renamed.push(names[at]!);
       }
       if (rows.length > 0) rows.push(...marks);
-      const proposing = (decided: Promise<void>): void => {
+      const proposing = async (decided: Promise<void>): Promise<void> => {
+        for (const [at, { listed, exists }] of found.entries()) {
+          if (exists || listed.space === undefined) continue;
+          if (!(await list.isStillMissing(listed.space))) throw collectionMoved(names[at]!);
+        }
         // A write may have raised a ceiling meanwhile. It is not locked, because writes wait for its rise while they hold locks.
         for (const [at, { listed, exists, highestVersion }] of found.entries()) {
           if (list.catalogs.versions.highestUnder(listed, exists) !== highestVersion)

@@ -1,4 +1,4 @@
-import { type DocumentObject, encodeDocument } from "@kvs/codec";
+import { type DocumentObject, compareBytes, encodeDocument } from "@kvs/codec";
 import { KvsError, quote } from "@kvs/env/internal";
 import {
   type Answers,
@@ -41,7 +41,7 @@ export interface NewCollectionsDependencies {
  * 1. The name gets a hidden space at once, as for any transaction that reads an absent collection. The catalog is kept
  *    here, and the transaction's reads and writes of that space use it. Nobody else sees anything, so an abort undoes nothing.
  * 2. The commit writes the name and the catalog in the batch of the documents. It conflicts if the collection exists by then.
- *    Every other writer makes it exist before its first document, so the space has only this transaction's documents.
+ *    Every other writer makes it exist with its first document, so the space has only this transaction's documents.
  * 3. An index needs no build, because it is refused unless the collection is new and empty. MongoDB has the same rule.
  *
  * Savepoints do not take a creation back. Only a gateway sends these requests, and it uses none.
@@ -143,7 +143,9 @@ export class NewCollections implements NewCatalogs {
     const changed = Array.from(this.#catalogs.values(), ({ space }) => space);
     try {
       await this.#write();
-      return await spaces.catalogs.changeBy(changed, (decided) => {
+      return await spaces.catalogs.changeBy(changed, async (decided) => {
+        for (const [name, { space }] of this.#catalogs)
+          if (!(await spaces.isStillMissing(space))) throw createdMeanwhile(name, transaction);
         spaces.forget(database, [...this.#catalogs.keys()], decided);
         return transaction.commit(number);
       });
@@ -168,13 +170,8 @@ export class NewCollections implements NewCatalogs {
       const nameKey = listKey(database, "collection", name);
       for (const each of [nameKey, key]) await transaction.claim(each);
       const listed = readListed(await store.readForWrite(nameKey));
-      if (listed.space !== space || (await spaces.exists(listed))) {
-        const message =
-          `collection ${quote(name)} was created by another operation while transaction ${transaction.id} was ` +
-          "open; retry the transaction";
-        const details = { transaction: transaction.id };
-        throw new KvsError("TXN_CONFLICT", message, { outcome: "none", retryable: true, details });
-      }
+      if (listed.space !== space || (await spaces.exists(listed)))
+        throw createdMeanwhile(name, transaction);
       const { movedAt, versionFloor, versionBase } = listed;
       const shown = {
         space,
@@ -190,8 +187,10 @@ export class NewCollections implements NewCatalogs {
   }
 
   async #exists(collection: string): Promise<boolean> {
-    const { database, spaces } = this.#deps;
+    const { database, spaces, transaction } = this.#deps;
     if (this.#catalogs.has(collection)) return true;
+    const nameKey = listKey(database, "collection", collection);
+    if (transaction.unlockedRows().some(({ key }) => compareBytes(key, nameKey) === 0)) return true;
     return (await spaces.describeCollections(database, collection)).length > 0;
   }
 
@@ -212,6 +211,14 @@ export class NewCollections implements NewCatalogs {
     catalog.isCurrent = true;
     this.#catalogs.set(collection, catalog);
   }
+}
+
+function createdMeanwhile(name: string, { id }: Transaction): KvsError {
+  const message =
+    `collection ${quote(name)} was created by another operation while transaction ${id} was ` +
+    "open; retry the transaction";
+  const details = { transaction: id };
+  return new KvsError("TXN_CONFLICT", message, { outcome: "none", retryable: true, details });
 }
 
 function notInTransaction(what: string): KvsError {

@@ -147,6 +147,16 @@ export class BatchChanges {
     return this;
   }
 
+  /** Whether `follow` would change nothing. Several first writes of a collection may each store its name. */
+  knows(names: readonly Name[]): boolean {
+    return names.every((name) => {
+      const known = this.#byName.get(labelOf(name));
+      return (
+        known !== undefined && known.space === name.space && known.isDropped === name.isDropped
+      );
+    });
+  }
+
   /** Takes the names of a batch that was committed. */
   follow(names: readonly Name[]): void {
     for (const name of names) this.#bySpace.delete(this.#byName.get(labelOf(name))?.space ?? -1);

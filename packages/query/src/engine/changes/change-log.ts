@@ -201,7 +201,7 @@ export class ChangeLog implements ChangeStage {
     const applied = Promise.withResolvers<void>();
     const { decided } = await this.#sendWith(commit, batch, rows, applied.resolve);
     this.onChange?.();
-    if (batch.names.length > 0) {
+    if (batch.names.length > 0 && !this.#changes!.knows(batch.names)) {
       const changes = this.#changes!;
       this.#changes = undefined; // after a failure nobody knows the names
       await decided;

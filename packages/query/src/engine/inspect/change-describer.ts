@@ -111,6 +111,8 @@ export class ChangeDescriber {
   readonly #previewed = new Set<number>();
   readonly #previewedNames = new Map<string, number>();
   readonly #newSpaces = new Set<number>();
+  /** The spaces whose creation was described. Several first writes of a collection may each store its name. */
+  readonly #createdSpaces = new Set<number | undefined>();
   readonly #catalogs = new Map<number, CatalogEntry>();
 
   private constructor(store: Store) {
@@ -246,7 +248,12 @@ export class ChangeDescriber {
   }
 
   #describeStructure({ names, catalogs, newSpace }: Structure): DescribedChange[] {
-    const changes = nameChanges(names, newSpace);
+    const news = names.filter(({ space, isMoved }) => isMoved || !this.#createdSpaces.has(space));
+    const changes = nameChanges(news, newSpace);
+    for (const { space, isDropped } of names) {
+      if (isDropped || space === undefined) this.#createdSpaces.delete(space);
+      else this.#createdSpaces.add(space);
+    }
     if (newSpace !== undefined) this.#newSpaces.add(newSpace);
     for (const name of names)
       if (name.space !== undefined) this.#places.set(name.space, placeOf(name));

@@ -9,6 +9,7 @@ import {
   type RulesAdvice,
   type RulesExplanation,
   badArgument,
+  checkCollectionName,
 } from "@kvs/protocol/internal";
 import type { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { RuleReader, unruledKind } from "../../execution/ruling.ts";
@@ -35,11 +36,14 @@ export async function setRules(
   { collection, rules: given }: RequestOf<"setRules">,
   { write, checkDefinition }: RequestContext,
 ): Promise<boolean> {
-  const { spaces } = resolver;
+  const { database, spaces } = resolver;
+  checkCollectionName(collection);
   const wanted = given?.bytes;
   if (wanted !== undefined) void new CompiledRules(wanted); // validates them
   return whileMoved(async () => {
-    const space = await resolver.space(collection, wanted !== undefined);
+    const space = await (wanted === undefined
+      ? resolver.space(collection)
+      : spaces.ensure(database, "collection", collection));
     if (space === undefined) return false;
     const change = ({ rules, ...rest }: CatalogEntry): CatalogEntry | undefined => {
       spaces.requireNamed(space, collection);
