@@ -64,9 +64,15 @@ export {
   wrappedLong,
 } from "./json/extended-json.ts";
 export { JsonParser, type JsonRules } from "./json/parse-json.ts";
-export { fromJson, fromJsonInTurns, fromJsonOrText } from "./json/read-json.ts";
+export {
+  fromJson,
+  fromJsonInTurns,
+  fromJsonOrText,
+  isLookalike,
+  spelledValue,
+} from "./json/read-json.ts";
 export { StoredJsonWriter } from "./json/stored-json.ts";
-export { type ExtendedJson, toJson } from "./json/write-json.ts";
+export { type ExtendedJson, toEscapedJson, toJson } from "./json/write-json.ts";
 export { compareKeys } from "./key.ts";
 export { ListedObject } from "./listed-object.ts";
 export { readName } from "./member-name.ts";

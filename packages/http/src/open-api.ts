@@ -137,7 +137,7 @@ class Components {
     return { "text/event-stream": { schema: TEXT, "x-kvs-event-data": this.#refer(schema) } };
   }
 
-  #refer(schema: Schema): object {
+  #refer({ read: _read, ...schema }: Schema): object {
     const { title, items, properties } = schema;
     const members = Object.entries(properties ?? {}).map(([name, each]) => [
       name,

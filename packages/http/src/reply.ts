@@ -1,5 +1,12 @@
 /** What a route answers, and how that becomes bytes. Stored text appears only within JSON, or percent-encoded. */
-import { type ExtendedJson, encodeUtf8, entriesOf, isDocument, toJson } from "@kvs/codec/internal";
+import {
+  type ExtendedJson,
+  encodeUtf8,
+  entriesOf,
+  isDocument,
+  toEscapedJson,
+  toJson,
+} from "@kvs/codec/internal";
 import {
   type HttpBodyStream,
   type HttpResponse,
@@ -30,7 +37,7 @@ export class Data {
   readonly text: string;
 
   constructor(value: unknown, form: ExtendedJson) {
-    this.text = toJson(value, form);
+    this.text = toEscapedJson(value, form);
   }
 }
 

@@ -97,7 +97,7 @@ export class BodyReader {
   async #parseInTurns(bytes: Uint8Array): Promise<DocumentValue> {
     const notes: ReadNotes = { losses: [] };
     await this.#budget.wait();
-    const value = await fromJsonInTurns(decodeUtf8(bytes), this.#budget, notes, true).catch(
+    const value = await fromJsonInTurns(decodeUtf8(bytes), this.#budget, notes, "escaped").catch(
       (error: unknown) => {
         throw refusalOf(error, "the body");
       },
@@ -119,7 +119,7 @@ export function parseJson(text: string, at: string): DocumentValue {
   const notes: ReadNotes = { losses: [] };
   let value: DocumentValue;
   try {
-    value = fromJson(text, notes, true);
+    value = fromJson(text, notes, "escaped");
   } catch (error) {
     throw refusalOf(error, at);
   }

@@ -2,6 +2,7 @@
 import { type DocumentValue, entriesOf, isDocument, toPlain } from "@kvs/codec/internal";
 import { closestName } from "@kvs/env/internal";
 import { badRequest } from "./errors.ts";
+import { readExpressions } from "./literal-operator.ts";
 
 type JsonType = "string" | "integer" | "number" | "boolean" | "array" | "object" | "null";
 
@@ -18,6 +19,8 @@ export interface Schema {
   readonly properties?: Fields;
   readonly required?: readonly string[];
   readonly additionalProperties?: boolean;
+  /** Converts a value that has passed the check. It is no part of the OpenAPI document. */
+  readonly read?: (value: DocumentValue) => DocumentValue;
 }
 
 export type Fields = Readonly<Record<string, Schema>>;
@@ -27,6 +30,8 @@ export const FLAG: Schema = { type: "boolean" };
 export const NUMBER: Schema = { type: "number" };
 export const COUNT: Schema = { type: "integer", minimum: 0 };
 export const OBJECT: Schema = { type: "object" };
+/** An object that may have expressions, such as a projection or a stage. */
+export const EXPRESSIONS: Schema = { type: "object", read: readExpressions };
 export const VALUE: Schema = { title: "Value", description: "Any value, in Extended JSON." };
 
 export function choice(...names: string[]): Schema {
@@ -75,6 +80,7 @@ export function checked(schema: Schema, value: DocumentValue, at: string): unkno
   if (schema.enum?.includes(value as string) === false) {
     throw badRequest(`${at} must be one of ${schema.enum.join(", ")}`);
   }
+  if (schema.read !== undefined) return schema.read(value);
   const isInteger = [type].flat().includes("integer") && isOfType(value, "integer");
   return isInteger ? inRange(schema, toPlain(value) as number, at) : value;
 }

@@ -147,6 +147,41 @@ describe("documents", () => {
     },
   );
 
+  test.for(["canonical", "relaxed"])(
+    "objects that look like type wrappers are read and put back unchanged in the %s form",
+    async (format) => {
+      const order = { $literal: { $oid: "60a000000000000000000001" } };
+      const hook = { order, days: [{ $literal: { $date: "May" } }], stage: { $literal: 5 } };
+      const at = `${PEOPLE}/documents/${format}`;
+      await ask(`PUT ${at}`, hook);
+
+      await ask(`PUT ${at}`, (await ask(`GET ${at}?format=${format}`)).text);
+      await ask(`PATCH ${at}`, { $set: { copy: order } });
+
+      const pipeline = [
+        { $match: { _id: format, order: { $eq: order } } },
+        { $project: { _id: 0, order: { $objectToArray: "$copy" } } },
+      ];
+      expect(await read(`GET ${at}`)).toEqual({ _id: format, ...hook, copy: order });
+      expect((await read(`POST ${PEOPLE}/aggregate`, { pipeline })).items).toEqual([
+        { order: [{ k: "$oid", v: "60a000000000000000000001" }] },
+      ]);
+    },
+  );
+
+  test("in an expression, $literal around a type wrapper is the operator", async () => {
+    const seven = { $literal: { $numberInt: "7" } };
+    const filter = { _id: "seven", $expr: { $eq: ["$n", seven] } };
+    await ask(`PUT ${PEOPLE}/documents/seven`, {});
+
+    await ask(`PATCH ${PEOPLE}/documents/seven`, [{ $set: { n: seven } }]);
+
+    const projection = { _id: 0, m: seven };
+    const pipeline = [{ $match: filter }, { $project: projection }];
+    expect((await read(`POST ${PEOPLE}/find`, { filter, projection })).items).toEqual([{ m: 7 }]);
+    expect((await read(`POST ${PEOPLE}/aggregate`, { pipeline })).items).toEqual([{ m: 7 }]);
+  });
+
   test("PUT, PATCH and DELETE go by the ETag, and answer with the next one", async () => {
     const at = `${PEOPLE}/documents/ada`;
     const match = ({ headers }: Answer) => ({ "if-match": headers["etag"] as string });

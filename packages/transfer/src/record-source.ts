@@ -258,7 +258,7 @@ function parseDocument(
 ): Pick<SourceRecord, "document" | "problem" | "losses"> {
   const notes: ReadNotes = { losses: [] };
   try {
-    const value = fromJson(text, notes, members.isStrict);
+    const value = fromJson(text, notes, members.isStrict ? "strict" : "own");
     if (isDocument(value)) {
       const document = members.read(isFeature ? spreadProperties(value) : value, line, notes);
       return { document, problem: undefined, losses: notes.losses };

@@ -200,11 +200,14 @@ test("objects that look like Extended JSON are shown, and an edit does not chang
   await cell(page, '{ $date: "1st of May" }').waitFor();
   await openRow(page, "Ada");
   await button(dialog, "Edit").click();
+  const ref = `{ $literal: { $oid: "${ada.ref.$oid}" } }`;
+  await dialog.getByText(ref).waitFor();
+  await write(field(dialog, "Value"), `{ _id: "a", name: "Grace", ref: ${ref} }`);
   await button(dialog, "Review changes").click();
   await button(dialog, "Save").click();
 
-  await dialog.getByRole("alert").getByText("saving would alter it").waitFor();
-  expect(await things.get("a")).toEqual(ada);
+  await cell(page, "Grace").waitFor();
+  expect(await things.get("a")).toEqual({ ...ada, name: "Grace" });
 });
 
 test("an insert whose answer is lost is sent again, and happens once", async () => {

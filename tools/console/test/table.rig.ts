@@ -372,7 +372,7 @@ test("the past says when history is off, and when it is too short", async () => 
   await checkLook(page, "past-short");
 });
 
-test("a document of a dropped collection is put back, unless that would change a type", async () => {
+test("a document of a dropped collection is put back, also with an object that looks like an ObjectId", async () => {
   const documents = [
     { _id: { day: 1 }, name: "Ada", $price: 1 },
     { name: "Odd", ref: { $oid: "ab".repeat(12) } },
@@ -388,8 +388,9 @@ test("a document of a dropped collection is put back, unless that would change a
   await openRow(page, "Odd");
   await button(dialog, "Put back").click();
 
-  await seeAlert(dialog, "the console would alter");
-  expect(await things.find().toArray()).toEqual([documents[0]]);
+  await expect
+    .poll(() => things.find({}, { sort: { name: 1 } }).toArray())
+    .toMatchObject(documents);
 });
 
 test("of two points with one id and one time, only the chosen one is edited, updated, deleted and put back", async () => {

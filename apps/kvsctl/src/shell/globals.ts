@@ -39,7 +39,7 @@ const MONGOSH_VALUES: Readonly<Record<string, (...values: never[]) => unknown>> 
   ISODate: (text?: string) =>
     text === undefined ? new Date() : fromJson(JSON.stringify({ $date: text })),
   NumberInt: (value: number | string = 0) =>
-    fromJson(JSON.stringify({ $numberInt: String(value) }), undefined, true),
+    fromJson(JSON.stringify({ $numberInt: String(value) }), undefined, "strict"),
   NumberLong: (value: number | string = 0) => new Long(value),
   NumberDecimal: (value: number | string = 0) => new Decimal128(String(value)),
   BinData: (subtype: number, base64: string) =>

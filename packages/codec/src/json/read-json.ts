@@ -3,7 +3,7 @@ import { decodeBase64Loosely } from "../base64.ts";
 import { DATE_MAX_MS, toDate } from "../date-value.ts";
 import { Decimal128 } from "../decimal128.ts";
 import type { Turns } from "../document-scan.ts";
-import type { DocumentValue } from "../document-value.ts";
+import type { AnyDocument, DocumentValue } from "../document-value.ts";
 import { toExact } from "../exact-value.ts";
 import { Double, Long, RegularExpression, UUID } from "../value-classes.ts";
 import { documentOf, entriesOf, isDocument, isInt } from "../value-type.ts";
@@ -22,6 +22,15 @@ const DEPTH_MAX = 200;
 const SLICE_CHARACTERS: number = 16 << 10;
 
 /**
+ * Which objects with one member have a special meaning.
+ *
+ * - `strict`: only the type wrappers of Extended JSON.
+ * - `escaped`: also `{"$literal": …}` around an object for which `isLookalike` holds, which is that object itself.
+ * - `own`: also `{"$literal": …}` around any other object, and the rest of KVS's own spelling.
+ */
+export type JsonDialect = "strict" | "escaped" | "own";
+
+/**
  * Reads JSON in which an object with one member may stand for a value that JSON has no place for: those of MongoDB's Extended
  * JSON v2, canonical or relaxed, and those of KVS's own spelling, which `toJson` describes. The result is an exact value: a number
  * with a point or an exponent is a double, and any other is an int if it fits 32 bits, else a long.
@@ -30,18 +39,17 @@ const SLICE_CHARACTERS: number = 16 << 10;
  * 9007199254740992, 5.0 as an int, and changes the order of names.
  *
  * @param notes Gets what is not kept.
- * @param isStrict Whether only Extended JSON counts: `$literal`, `$bigint` and `$number` are then names like others.
  * @throws {SyntaxError} if the text is no JSON.
  * @throws {UnfitValue} if a number or a date in it cannot be kept.
  */
 export function fromJson(
   text: string,
   notes: ReadNotes = { losses: [] },
-  isStrict = false,
+  dialect: JsonDialect = "own",
 ): DocumentValue {
-  const parser = parserOf(text, notes, isStrict);
+  const parser = parserOf(text, notes, dialect);
   const value = parser.parse();
-  return parser.hasDollarName ? unwrap(value, notes, isStrict) : value;
+  return parser.hasDollarName ? unwrap(value, notes, dialect) : value;
 }
 
 /** As `fromJson`, over as many turns as it takes. */
@@ -49,20 +57,20 @@ export async function fromJsonInTurns(
   text: string,
   turns: Turns,
   notes: ReadNotes = { losses: [] },
-  isStrict = false,
+  dialect: JsonDialect = "own",
 ): Promise<DocumentValue> {
-  const parser = parserOf(text, notes, isStrict);
+  const parser = parserOf(text, notes, dialect);
   for (;;) {
     const value = parser.parseSome(SLICE_CHARACTERS);
     await turns.wait();
-    if (value !== undefined) return parser.hasDollarName ? unwrap(value, notes, isStrict) : value;
+    if (value !== undefined) return parser.hasDollarName ? unwrap(value, notes, dialect) : value;
   }
 }
 
-function parserOf(text: string, notes: ReadNotes, isStrict: boolean): JsonParser {
+function parserOf(text: string, notes: ReadNotes, dialect: JsonDialect): JsonParser {
   return new JsonParser(text, {
     depthMax: DEPTH_MAX,
-    number: (source, isDouble) => numberOf(source, isDouble, notes, isStrict),
+    number: (source, isDouble) => numberOf(source, isDouble, notes, dialect),
     onRepeatedName: (name) =>
       notes.losses.push(`the field ${JSON.stringify(name)} appears twice; the last value is used`),
   });
@@ -83,23 +91,38 @@ export function fromJsonOrText(text: string, notes?: ReadNotes): DocumentValue {
 }
 
 /** Whether an object with only this member may be read as another value. */
-export function isWrapperName(name: string, isStrict: boolean): boolean {
-  return isTypeWrapperName(name) || (!isStrict && (OWN.has(name) || name === "$literal"));
+export function isWrapperName(name: string, dialect: JsonDialect): boolean {
+  if (name === "$literal") return dialect !== "strict";
+  return isTypeWrapperName(name) || (dialect === "own" && OWN.has(name));
 }
 
-function unwrap(value: DocumentValue, notes: ReadNotes, isStrict: boolean): DocumentValue {
+/** Whether a value is a plain object whose only member has the name of a type wrapper, or `$literal`. */
+export function isLookalike(value: DocumentValue): boolean {
+  const entries = isDocument(value) ? entriesOf(value) : [];
+  return entries.length === 1 && isWrapperName(entries[0]![0], "escaped");
+}
+
+/** The value that a plain object would be as a type wrapper, or `undefined` if it is no valid one. */
+export function spelledValue(value: DocumentValue): DocumentValue | undefined {
+  if (!isLookalike(value)) return undefined;
+  const [name, content] = entriesOf(value as AnyDocument)[0]!;
+  return meaningOf(name, content, { losses: [] }, "strict");
+}
+
+function unwrap(value: DocumentValue, notes: ReadNotes, dialect: JsonDialect): DocumentValue {
   if (typeof value !== "object") return value;
   if (Array.isArray(value))
-    return value.map((element: DocumentValue) => unwrap(element, notes, isStrict));
+    return value.map((element: DocumentValue) => unwrap(element, notes, dialect));
   if (!isDocument(value)) return value;
   let entries = entriesOf(value);
   if (entries.length === 1) {
     const [name, content] = entries[0]!;
-    const meant = meaningOf(name, content, notes, isStrict);
+    const meant = meaningOf(name, content, notes, dialect);
     if (meant !== undefined) return meant;
-    if (name === "$literal" && !isStrict && isDocument(content)) entries = entriesOf(content);
+    const isEscape = dialect === "own" || (dialect === "escaped" && isLookalike(content));
+    if (name === "$literal" && isEscape && isDocument(content)) entries = entriesOf(content);
   }
-  return documentOf(entries.map(([name, member]) => [name, unwrap(member, notes, isStrict)]));
+  return documentOf(entries.map(([name, member]) => [name, unwrap(member, notes, dialect)]));
 }
 
 /** What an object with only this member stands for; `undefined` if for itself. */
@@ -107,9 +130,10 @@ function meaningOf(
   name: string,
   content: DocumentValue,
   notes: ReadNotes,
-  isStrict: boolean,
+  dialect: JsonDialect,
 ): DocumentValue | undefined {
-  const own = isStrict || typeof content !== "string" ? undefined : OWN.get(name)?.(content);
+  const own =
+    dialect !== "own" || typeof content !== "string" ? undefined : OWN.get(name)?.(content);
   if (own !== undefined || !isTypeWrapperName(name)) return own;
   const meant = unwrapValue(name, content, new StandardReaders(notes));
   if (meant !== undefined) return meant;
@@ -131,11 +155,11 @@ function numberOf(
   source: string,
   isDouble: boolean,
   notes: ReadNotes,
-  isStrict: boolean,
+  dialect: JsonDialect,
 ): DocumentValue {
   const value = exactNumber(source, notes);
   // In Extended JSON, digits with `.0` are a double also beyond 2^53, where a long would keep all of them.
-  if (typeof value === "bigint") return isDouble && isStrict ? Number(source) : value;
+  if (typeof value === "bigint") return isDouble && dialect !== "own" ? Number(source) : value;
   if (isDouble) return doubleOf(value);
   return (value | 0) === value || !Number.isSafeInteger(value) ? value : BigInt(value);
 }

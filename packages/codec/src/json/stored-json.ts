@@ -1,7 +1,7 @@
 /**
  * The stored encoding (docs/formats/document.md) to Extended JSON in UTF-8, byte to byte.
  *
- * 1. The output equals `toJson` of `decodeExact`. Rare types are written by those two functions.
+ * 1. The output equals `toEscapedJson` of `decodeExact`. Rare types are written by those two functions.
  * 2. The input has passed `checkDocument`. If it has been damaged since, the conversion still ends,
  *    and fails unless the value fills its range exactly.
  * 3. Before each value, the output has room for `VALUE_BYTES_MAX`. Strings reserve their own room.
@@ -23,7 +23,8 @@ import {
 } from "../msgpack.ts";
 import { readTimestampMs } from "../timestamp.ts";
 import { encodeUtf8 } from "../utf8.ts";
-import { type ExtendedJson, YEAR_10000_MS, doubleText, toJson } from "./write-json.ts";
+import { encodedValueEnd } from "../value-skipper.ts";
+import { type ExtendedJson, YEAR_10000_MS, doubleText, toEscapedJson } from "./write-json.ts";
 
 /** Appends stored values to a writer as JSON. It keeps no state between two calls. */
 export class StoredJsonWriter {
@@ -56,7 +57,7 @@ export class StoredJsonWriter {
     this.#source = bytes;
     this.#at = from;
     this.#end = to;
-    if (id !== undefined) output.string(`{"_id":${toJson(id, this.#form)}`);
+    if (id !== undefined) output.string(`{"_id":${toEscapedJson(id, this.#form)}`);
     const start = this.#reserve(output.position, to - from);
     const end = id === undefined ? this.#value(start) : this.#members(start, COMMA);
     if (this.#at !== to) throw this.#damaged();
@@ -85,11 +86,23 @@ export class StoredJsonWriter {
     const token = this.#source[at]!;
     const shape = SHAPE_OF[token]!;
     if (shape === Shape.STRING) return this.#string(to);
-    if (shape === Shape.MAP) return this.#members(to, OPEN_OBJECT);
+    if (shape === Shape.MAP) return this.#object(to, at);
     if (shape === Shape.ARRAY) return this.#elements(to);
     this.#at = shape === Shape.SCALAR ? at + 1 + WIDTH_OF[token]! : tokenEnd(this.#source, at);
     if (!(this.#at <= this.#end)) throw this.#damaged();
     return shape === Shape.SCALAR ? this.#scalar(to, at, token) : this.#extension(to, at, shape);
+  }
+
+  /** An object whose only name begins with `$` may need an escape, so `toEscapedJson` writes it. */
+  #object(to: number, at: number): number {
+    const source = this.#source;
+    if (readLength(source, at) !== 1) return this.#members(to, OPEN_OBJECT);
+    const nameAt = at + 1 + WIDTH_OF[source[at]!]!;
+    if (source[nameAt + 1 + WIDTH_OF[source[nameAt]!]!] !== DOLLAR)
+      return this.#members(to, OPEN_OBJECT);
+    this.#at = encodedValueEnd(source, at);
+    if (!(this.#at <= this.#end)) throw this.#damaged();
+    return this.#decoded(to, at);
   }
 
   /** @param opening What precedes the first member: a brace, or the comma behind an `_id`. */
@@ -252,7 +265,7 @@ export class StoredJsonWriter {
   #decoded(to: number, at: number): number {
     const output = this.#output;
     output.claim(to - output.position);
-    output.string(toJson(decodeExactAt(this.#source, at), this.#form));
+    output.string(toEscapedJson(decodeExactAt(this.#source, at), this.#form));
     return this.#reserve(output.position, 0);
   }
 
@@ -299,6 +312,7 @@ const DAYS_IN_400_YEARS = 146_097;
 const DAYS_IN_4_YEARS = 1461;
 
 const QUOTE = 0x22;
+const DOLLAR = 0x24;
 const COMMA = 0x2c;
 const MINUS = 0x2d;
 const POINT = 0x2e;

@@ -6,7 +6,7 @@ import { Double, Long } from "../value-classes.ts";
 import { entriesOf, isDocument, isInt } from "../value-type.ts";
 import type { ReadNotes } from "./exact-text.ts";
 import { type ScalarWriters, wrapValue } from "./extended-json.ts";
-import { isWrapperName } from "./read-json.ts";
+import { type JsonDialect, isWrapperName } from "./read-json.ts";
 
 /** The two forms of MongoDB's Extended JSON v2. Without one, values have KVS's own spelling. */
 export type ExtendedJson = "canonical" | "relaxed";
@@ -25,7 +25,12 @@ export function toJson(
   form?: ExtendedJson,
   notes: ReadNotes = { losses: [] },
 ): string {
-  return new JsonWriter(form, notes).value(value);
+  return new JsonWriter(form, form === undefined ? "own" : "strict", notes).value(value);
+}
+
+/** Extended JSON in which `{"$literal": …}` escapes each object that would be misread. `fromJson` reads it as `escaped`. */
+export function toEscapedJson(value: unknown, form: ExtendedJson): string {
+  return new JsonWriter(form, "escaped", { losses: [] }).value(value);
 }
 
 const LONG_MAX: bigint = 2n ** 63n - 1n;
@@ -34,10 +39,12 @@ export const YEAR_10000_MS = 253_402_300_800_000;
 
 class JsonWriter {
   readonly #form: ExtendedJson | undefined;
+  readonly #dialect: JsonDialect;
   readonly #notes: ReadNotes;
 
-  constructor(form: ExtendedJson | undefined, notes: ReadNotes) {
+  constructor(form: ExtendedJson | undefined, dialect: JsonDialect, notes: ReadNotes) {
     this.#form = form;
+    this.#dialect = dialect;
     this.#notes = notes;
   }
 
@@ -57,9 +64,10 @@ class JsonWriter {
       members += `${members === "" ? "" : ","}${quoted(name)}:${this.value(value)}`;
     }
     const text = `{${members}}`;
-    if (entries.length !== 1 || !isWrapperName(entries[0]![0], this.#form !== undefined))
-      return text;
-    if (this.#form === undefined) return `{"$literal":${text}}`;
+    if (entries.length !== 1 || !isWrapperName(entries[0]![0], this.#dialect)) return text;
+    // In this dialect, `$literal` escapes only what begins like a type wrapper.
+    if (this.#dialect === "escaped" && /^"\$literal":(?!\{"\$)/.test(members)) return text;
+    if (this.#dialect !== "strict") return `{"$literal":${text}}`;
     this.#notes.losses.push(
       `an object whose only field is ${entries[0]![0]} will be read back as an Extended JSON ` +
         "value, not as an object",

@@ -5,7 +5,7 @@ import { ByteWriter, type DocumentValue, Double, encodeDocument } from "../../sr
 import { decodeExact, decodeExactInto } from "../../src/document-decode.ts";
 import { fromHex } from "../../src/hex.ts";
 import { StoredJsonWriter } from "../../src/json/stored-json.ts";
-import { type ExtendedJson, toJson } from "../../src/json/write-json.ts";
+import { type ExtendedJson, toEscapedJson } from "../../src/json/write-json.ts";
 import { exact, exactScalar } from "../arbitrary.ts";
 
 const FORMS = ["relaxed", "canonical"] as const;
@@ -27,7 +27,9 @@ function convert(
 
 function expectLikeToJson(stored: Uint8Array, initialBytes?: number): void {
   for (const form of FORMS)
-    expect(convert(stored, form, undefined, initialBytes)).toBe(toJson(decodeExact(stored), form));
+    expect(convert(stored, form, undefined, initialBytes)).toBe(
+      toEscapedJson(decodeExact(stored), form),
+    );
 }
 
 const oddText = fc.string({
@@ -46,9 +48,10 @@ const value = fc.oneof(
   nested,
   fc.array(fc.oneof(oddText, price, exact), { maxLength: 20 }),
   fc.dictionary(oddText, price, { maxKeys: 20 }),
+  fc.array(fc.dictionary(fc.constantFrom("$oid", "$literal", "$a", ""), exact, { maxKeys: 2 })),
 );
 
-test("StoredJsonWriter writes any value exactly as toJson does", async () => {
+test("StoredJsonWriter writes any value exactly as toEscapedJson does", async () => {
   const property = fc.property(value, fc.integer({ min: 1, max: 400 }), (each, initialBytes) =>
     expectLikeToJson(encodeDocument(each), initialBytes),
   );
@@ -61,13 +64,13 @@ test("StoredJsonWriter writes a separate id as the first member", async () => {
   const property = fc.property(members, fc.oneof(exactScalar, oddText), (each, id) => {
     const stored = encodeDocument(each);
     const whole = decodeExactInto(stored, { _id: id });
-    for (const form of FORMS) expect(convert(stored, form, id)).toBe(toJson(whole, form));
+    for (const form of FORMS) expect(convert(stored, form, id)).toBe(toEscapedJson(whole, form));
   });
 
   await fc.assert(property, { numRuns: repeats(50) });
 });
 
-test("StoredJsonWriter writes the dates around leap days and new years as toJson does", () => {
+test("StoredJsonWriter writes the dates around leap days and new years as toEscapedJson does", () => {
   const years = [1969, 1970, 1972, 1999, 2000, 2024, 2100, 2106, 2400, 2514, 9999];
   const dates = years.flatMap((year) =>
     Array.from({ length: 367 }, (_, day) => new Date(Date.UTC(year) + day * (DAY_MS + 233_017))),
@@ -76,7 +79,7 @@ test("StoredJsonWriter writes the dates around leap days and new years as toJson
   expectLikeToJson(encodeDocument(dates));
 });
 
-test("StoredJsonWriter writes limits of numbers, long strings and longer forms as toJson does", () => {
+test("StoredJsonWriter writes limits of numbers, long strings and longer forms as toEscapedJson does", () => {
   const limits = [7, 8, 15, 16, 30, 31, 32, 53].flatMap((bits) => [2 ** bits, 2 ** bits - 1]);
   const numbers = [...limits, 0, 0.01, 0.1, 0.001, 2 ** 30 / 100, 1e21, -Number.MAX_VALUE];
   const doubles = numbers.flatMap((number) => [number, -number, new Double(number)]);
@@ -89,7 +92,12 @@ test("StoredJsonWriter writes limits of numbers, long strings and longer forms a
 });
 
 test("StoredJsonWriter rejects a value that is cut short, and reads nothing behind it", () => {
-  const stored = encodeDocument({ name: "text", list: [1.5, 300, new Date(5)], empty: {} });
+  const stored = encodeDocument({
+    name: "text",
+    list: [1.5, 300, new Date(5)],
+    empty: {},
+    ref: { $oid: "a" },
+  });
 
   for (let length = 0; length < stored.length; length++)
     expect(() => convert(stored.subarray(0, length), "relaxed")).toThrow(/CODEC_MALFORMED/);

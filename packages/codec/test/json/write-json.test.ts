@@ -19,7 +19,7 @@ import { UnfitValue } from "../../src/json/exact-text.ts";
 import { documentOf } from "../../src/value-type.ts";
 import { fromJson } from "../../src/json/read-json.ts";
 import { toExact } from "../../src/exact-value.ts";
-import { toJson } from "../../src/json/write-json.ts";
+import { toEscapedJson, toJson } from "../../src/json/write-json.ts";
 
 /** Equal bytes mean equal types, widths and order of names. */
 function bytesOf(value: unknown): string {
@@ -59,11 +59,25 @@ test("every value comes back from the canonical form with the same bytes", async
   const property = fc.property(
     documents("a", "1", "0", "__proto__", "$literal", "$bigint"),
     (document) => {
-      expect(bytesOf(fromJson(toJson(document, "canonical"), undefined, true))).toBe(
+      expect(bytesOf(fromJson(toJson(document, "canonical"), undefined, "strict"))).toBe(
         bytesOf(document),
       );
     },
   );
+  await fc.assert(property, { numRuns: repeats(200) });
+});
+
+test("an object that looks like a type wrapper comes back from the escaped form, at any depth", async () => {
+  const names = fc.array(fc.constantFrom("a", "$literal", "$oid", "$date", "$bigint"), {
+    maxLength: 4,
+  });
+  const property = fc.property(scalar, names, (leaf, path) => {
+    const value = path.reduce<DocumentValue>((inner, name) => ({ [name]: inner }), leaf);
+
+    const text = toEscapedJson(value, "canonical");
+
+    expect(bytesOf(fromJson(text, undefined, "escaped"))).toBe(bytesOf(value));
+  });
   await fc.assert(property, { numRuns: repeats(200) });
 });
 

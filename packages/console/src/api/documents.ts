@@ -1,5 +1,11 @@
 /** Requests for stored values, whose types and order of fields must survive. */
-import { type AnyDocument, type DocumentValue, fromJson, toHex, toJson } from "@kvs/codec/internal";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  fromJson,
+  toEscapedJson,
+  toHex,
+} from "@kvs/codec/internal";
 import { type Api, type CallOptions, type Page, path } from "./api.ts";
 
 export interface CollectionName {
@@ -13,20 +19,15 @@ export function collectionPath({ database, collection }: CollectionName): string
 
 /** The body of a request that holds values. Members that are `undefined` are left out. */
 export function exactBody(value: unknown): string {
-  return toJson(value, "canonical");
+  return toEscapedJson(value, "canonical");
 }
 
 /** The options of a call whose answer holds stored values. A number of the API beyond 32 bits arrives as a `bigint`. */
 export function exactAnswer<T = DocumentValue>(): CallOptions<T> {
-  return { query: { format: "canonical" }, read: (text) => readCanonical(text) as T };
-}
-
-/** The canonical form writes no date as a text, so this is a stored object, and its text need not be a date. */
-const DATE_LOOKALIKE = /\{"\$date":"(?:[^"\\]|\\.)*"\}/g;
-
-function readCanonical(text: string): DocumentValue {
-  if (!text.includes('{"$date":"')) return fromJson(text, undefined, true);
-  return fromJson(text.replaceAll(DATE_LOOKALIKE, '{"$$literal":$&}'));
+  return {
+    query: { format: "canonical" },
+    read: (text) => fromJson(text, undefined, "escaped") as T,
+  };
 }
 
 /** `crypto.randomUUID` is missing on a page that another machine serves over plain HTTP. */

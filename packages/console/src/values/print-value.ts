@@ -1,5 +1,6 @@
 /** Prints values in mongosh's syntax. `readValue` reads the result back with the same types and the same order of fields. */
 import {
+  type AnyDocument,
   Binary,
   type BsonType,
   type DocumentValue,
@@ -11,6 +12,8 @@ import {
   encodeBase64,
   entriesOf,
   isDocument,
+  isLookalike,
+  memberOf,
   toJson,
 } from "@kvs/codec/internal";
 import { foldedVector, isVector } from "./vectors.ts";
@@ -37,6 +40,22 @@ export function printLine(value: DocumentValue, spelling: Spelling = MONGOSH): s
 }
 
 function print(value: DocumentValue, spelling: Spelling, indent: string | undefined): string {
+  const text = printUnescaped(value, spelling, indent);
+  return spelling === MONGOSH && needsEscape(value) ? `{ $literal: ${text} }` : text;
+}
+
+/** Whether `readValue` would take the text of a plain object for another value. */
+function needsEscape(value: DocumentValue): boolean {
+  if (!isLookalike(value)) return false;
+  const operand = memberOf(value as AnyDocument, "$literal");
+  return operand === undefined || isLookalike(operand);
+}
+
+function printUnescaped(
+  value: DocumentValue,
+  spelling: Spelling,
+  indent: string | undefined,
+): string {
   const inner = indent === undefined || isVector(value) ? undefined : `${indent}  `;
   const isList = Array.isArray(value);
   if (!isList && !isDocument(value)) return spelling.scalar(value);

@@ -136,6 +136,7 @@ class Reader {
 
   #members(end: string, depth: number): string {
     const names = new Set<string>();
+    let isOperator = false;
     const members = this.#list(end, () => {
       const isQuoted = QUOTES.has(this.#next());
       const from = this.#at;
@@ -150,9 +151,12 @@ class Reader {
           isComparison ? "Write conditions as {age: 30} or {age: {$gt: 30}}." : "",
         );
       }
+      isOperator = name === "$literal" && this.#next() !== "{";
       return `${JSON.stringify(name)}:${this.#value(depth + 1)}`;
     });
-    return `{${members.join(",")}}`;
+    const json = `{${members.join(",")}}`;
+    // A call such as `ISODate(…)` becomes a type wrapper, which a bare `$literal` would escape.
+    return isOperator && members.length === 1 ? `{"$literal":${json}}` : json;
   }
 
   /** @param end "" is the end of the text. */
@@ -256,7 +260,7 @@ class Reader {
     const own: ReadNotes = { losses: [] };
     let problem: string | undefined;
     try {
-      const value = fromJson(json, notes ?? own, true);
+      const value = fromJson(json, notes ?? own, "escaped");
       problem = own.losses[0]
         ?.replace(/ is kept as (\S+)$/, " would be stored as $1")
         .split(";")[0];

@@ -256,3 +256,13 @@ test("a vector takes one line in a preview, a tree, the editor and a difference"
   expect(changesOf(list, list.toReversed())).toMatchObject([{ path: [] }]);
   expect(changesOf(list, list.with(200, 0))).toMatchObject([{ path: ["200"] }]);
 });
+
+test.for<DocumentValue>([
+  { ref: { $oid: "60a000000000000000000001" }, days: [{ $date: "1st of May" }] },
+  { $literal: new Date(5) },
+  { $literal: { a: 1 } },
+  { $literal: { $literal: 5 } },
+  { $literal: { $numberInt: "5" } },
+])("readValue reads the printed %j as the same plain object", (value) => {
+  expect(readValue(printValue(value))).toEqual(value);
+});

@@ -18,6 +18,7 @@ import { ERROR, NO_CONTENT, type Reply, errorMembers, json } from "../reply.ts";
 import { COLLECTION, type Route } from "../route.ts";
 import {
   COUNT,
+  EXPRESSIONS,
   FLAG,
   type Fields,
   OBJECT,
@@ -31,12 +32,14 @@ import {
   output,
 } from "../schema.ts";
 import { TYPE, versionOf } from "./key-routes.ts";
+import { readUpdate } from "../literal-operator.ts";
 import { DOCUMENT, FILTER, MATCHING, SORT } from "./query-routes.ts";
 
 const UPDATE: Schema = {
   title: "Update",
   type: ["object", "array"],
   description: "Update operators such as $set, or a pipeline.",
+  read: readUpdate,
 };
 const COUNTS: Fields = { matchedCount: COUNT, modifiedCount: COUNT, upsertedCount: COUNT };
 const UPDATED: Schema = { title: "UpdateResult", ...output(COUNTS, { upsertedId: VALUE }) };
@@ -65,7 +68,7 @@ const ATOMIC: Fields = {
     "If false, a change that is too large for one commit may be split into several commits.",
   ),
 };
-const PROJECTION: Fields = { projection: OBJECT };
+const PROJECTION: Fields = { projection: EXPRESSIONS };
 const RETURNING: Fields = { ...BYPASS, ...PROJECTION, returnDocument: choice("before", "after") };
 
 /** The writes by a filter: the members that each needs, and its options. They are also the operations of `bulkWrite`. */

@@ -24,6 +24,7 @@ import type { Members } from "../request-input.ts";
 import { COLLECTION, CONSISTENCY, type Route } from "../route.ts";
 import {
   COUNT,
+  EXPRESSIONS,
   FLAG,
   type Fields,
   NUMBER,
@@ -37,6 +38,7 @@ import {
   listOf,
   output,
 } from "../schema.ts";
+import { readFilter } from "../literal-operator.ts";
 import { TailEvents } from "../tail-events.ts";
 
 export const DOCUMENT: Schema = {
@@ -48,6 +50,7 @@ export const FILTER: Schema = {
   title: "Filter",
   type: "object",
   description: "A filter in MongoDB's syntax.",
+  read: readFilter,
 };
 export const SORT: Schema = {
   title: "Sort",
@@ -57,11 +60,17 @@ export const SORT: Schema = {
 export const MATCHING: Fields = {
   collation: OBJECT,
   hint: described({ type: ["string", "object"] }, "The name or the fields of the index to use."),
-  let: described(OBJECT, "Variables for expressions."),
+  let: described(EXPRESSIONS, "Variables for expressions."),
   maxTimeMS: COUNT,
   comment: VALUE,
 };
-const RANGE: Fields = { filter: FILTER, sort: SORT, projection: OBJECT, skip: COUNT, limit: COUNT };
+const RANGE: Fields = {
+  filter: FILTER,
+  sort: SORT,
+  projection: EXPRESSIONS,
+  skip: COUNT,
+  limit: COUNT,
+};
 const AFTER: Fields = {
   after: described(
     TEXT,
@@ -69,7 +78,9 @@ const AFTER: Fields = {
   ),
 };
 const QUERY: Fields = { ...RANGE, ...AFTER, ...MATCHING };
-const PIPELINE: Fields = { pipeline: described(listOf(OBJECT), "Stages in MongoDB's syntax.") };
+const PIPELINE: Fields = {
+  pipeline: described(listOf(EXPRESSIONS), "Stages in MongoDB's syntax."),
+};
 const DOCUMENTS: Schema = {
   title: "DocumentPage",
   ...output(pageOf(DOCUMENT).properties!, {
@@ -158,7 +169,7 @@ export const QUERY_ROUTES: readonly Route[] = [
     summary:
       "Streams the documents of a capped collection, and then new ones, as server-sent events.",
     requests: ["tail"],
-    query: { filter: FILTER, projection: OBJECT, collation: OBJECT, ...CONSISTENCY },
+    query: { filter: FILTER, projection: EXPRESSIONS, collation: OBJECT, ...CONSISTENCY },
     answers: { 200: { title: "TailEvent", ...output({ documents: listOf(DOCUMENT) }) } },
     isAlone: true,
     isStream: true,

@@ -15,10 +15,12 @@ import {
   listOf,
   output,
 } from "../schema.ts";
+import { readFilter } from "../literal-operator.ts";
 import { removed } from "./catalog-routes.ts";
 
 const RULES: Schema = {
   title: "Rules",
+  read: readFilter,
   ...described(
     OBJECT,
     "The rules, with the fields let, read, write, insert, update, delete, fixed and past. See docs/rules.md.",

@@ -12,6 +12,7 @@ import type { Members } from "../request-input.ts";
 import { COLLECTION, type Route } from "../route.ts";
 import {
   COUNT,
+  EXPRESSIONS,
   FLAG,
   type Fields,
   NUMBER,
@@ -46,7 +47,7 @@ const BY_WORDS: Fields = {
   ...SHARED,
   skip: COUNT,
   sort: SORT,
-  projection: OBJECT,
+  projection: EXPRESSIONS,
   total: described(FLAG, "Whether to count all matches."),
   syntax: choice("simple", "lucene"),
   match: described(

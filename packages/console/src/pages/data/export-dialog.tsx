@@ -224,7 +224,11 @@ async function* linesOf(
     return;
   }
   const form = format === "canonical" ? format : undefined;
-  for await (const document of documents("Writing")) yield `${exportedJson(document, form)}\n`;
+  for await (const document of documents("Writing")) {
+    const losses: string[] = [];
+    yield `${exportedJson(document, form, { losses })}\n`;
+    for (const loss of losses) onLoss(loss);
+  }
 }
 
 async function blobOf(lines: AsyncIterable<string>): Promise<Blob> {

@@ -9,7 +9,6 @@ import { type CollectionOptions } from "../../api/collection-options.ts";
 import {
   type CollectionName,
   collectionPath,
-  countMatches,
   exactAnswer,
   exactBody,
 } from "../../api/documents.ts";
@@ -130,7 +129,7 @@ export async function putBack(
   let doneCount = 0;
   try {
     for (const batch of batchesOf(all, source.options)) {
-      await checkReadExactly(source, batch, signal);
+      signal.throwIfAborted();
       const writtenCount = await (batch.length === 1
         ? writeOne(source, batch[0]!)
         : writeMany(source, batch));
@@ -215,20 +214,4 @@ async function writeMany(
 function writtenCountOf(result: unknown = {}): number {
   const { insertedCount = 0, matchedCount = 0 } = result as Record<string, number | undefined>;
   return insertedCount + matchedCount;
-}
-
-/** A stored object such as `{"$oid": "…"}` arrives as the value that it spells. Only the server can tell that the two differ. */
-async function checkReadExactly(
-  { writer, name, options, at }: PastSource,
-  batch: readonly Comparison[],
-  signal: AbortSignal,
-): Promise<void> {
-  const pasts = batch.map(({ past }) => past);
-  const isExact = { $expr: { $in: ["$$ROOT", { $literal: pasts }] } };
-  const filter = { $and: [filterOfDocuments(pasts, identityOf(options)), isExact] };
-  if ((await countMatches(writer.api, name, { filter, at }, signal)) < pasts.length)
-    throw new Error(
-      "a document contains an object that looks like an Extended JSON type, which the console would alter; " +
-        "copy the document with db.at() in your code instead",
-    );
 }

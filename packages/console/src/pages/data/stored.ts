@@ -114,7 +114,7 @@ function storedDocument(writer: Writer, name: CollectionName, id: DocumentValue)
   const stored = hasRoute
     ? storedAt(writer, collectionPath(name) + path`/documents/${exactBody(id)}`)
     : storedByFilter(writer, name, { _id: { $eq: id } });
-  return checkingWrites(stored, writer, name, { _id: { $eq: id } });
+  return checkingWrites(stored, { _id: { $eq: id } });
 }
 
 /** The ids of a time series may repeat and have no index. So a point is found by its id, its time and its series, and among several by its content. */
@@ -145,7 +145,7 @@ function storedPoint(
       return value && { value, version: undefined };
     },
   };
-  return checkingWrites(stored, writer, name, filter);
+  return checkingWrites(stored, filter);
 }
 
 /** Finds a document without a scan. */
@@ -153,12 +153,7 @@ interface IdFilter {
   readonly _id: { readonly $eq: DocumentValue };
 }
 
-function checkingWrites(
-  stored: Stored,
-  writer: Writer,
-  name: CollectionName,
-  filter: IdFilter,
-): Stored {
+function checkingWrites(stored: Stored, filter: IdFilter): Stored {
   return {
     ...stored,
     async write(value, base) {
@@ -166,31 +161,9 @@ function checkingWrites(
         throw new Error('a document must be an object, such as {name: "Ada"}');
       if (!areSame(memberOf(value, "_id"), filter._id.$eq))
         throw new Error("the _id of a document cannot be changed; insert a copy with the new _id");
-      if (base !== undefined && (await isMisread(writer.api, name, { stored, filter }, base))) {
-        const cause =
-          'this document contains an object that looks like an Extended JSON type, such as {"$oid": "…"}';
-        throw new Error(`${cause}, and saving would alter it; use kvsctl update instead`);
-      }
       return stored.write(value, base);
     },
   };
-}
-
-/** Extended JSON cannot tell such an object from the value that it spells. The server can: the document then differs from what was read. */
-async function isMisread(
-  api: Api,
-  name: CollectionName,
-  { stored, filter }: { readonly stored: Stored; readonly filter: IdFilter },
-  base: Versioned,
-): Promise<boolean> {
-  const body = exactBody({ filter: filterOfWhole(base.value, filter) });
-  // If the question cannot be asked, as for a very long document, the write goes ahead.
-  const answer = await api
-    .post<{ count: number }>(`${collectionPath(name)}/count`, { body })
-    .catch(() => undefined);
-  if (answer?.count !== 0) return false;
-  const now = await stored.read();
-  return now?.tag === base.tag && areSame(now?.value, base.value);
 }
 
 /** Narrows a filter to a document with exactly this content. */
