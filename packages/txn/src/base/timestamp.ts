@@ -188,16 +188,17 @@ export class HybridClock implements TimestampSource {
 
   /** Returns the time in the next timestamp, in milliseconds since 1970. */
   versionMs(): number {
+    // In the other order, a pause between the two readings would put the pace ahead by its length.
+    const wallMs = this.#clock.wallMs();
     const monotonicMs = this.#clock.monotonicMs();
-    const believedMs = this.#believedMs(monotonicMs);
+    const believedMs = this.#believedMs(wallMs, monotonicMs);
     const runningMs = this.#pace.at(monotonicMs);
     if (believedMs < runningMs) return runningMs;
     this.#pace.set(believedMs, monotonicMs);
     return believedMs;
   }
 
-  #believedMs(monotonicMs: number): number {
-    const wallMs = this.#clock.wallMs();
+  #believedMs(wallMs: number, monotonicMs: number): number {
     const expectedMs = this.#wallMs + (monotonicMs - this.#monotonicMs);
     const leapMs = wallMs - expectedMs;
     if (leapMs > this.#forwardMsMax) return expectedMs;

@@ -1,6 +1,6 @@
 import { DATE_TICK } from "@kvs/codec/internal";
 import { type Clock } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
 import {
   CountingClock,
@@ -196,4 +196,17 @@ test.each([HOUR_MS, 100 * HOUR_MS])("a lead of %i ms shrinks by 0.01 % of the ti
   clock.pass(1_000_000);
 
   expect(hybrid.versionMs() - clock.wall).toBe(leadMs - 100);
+});
+
+test("a pause between the readings of the two clocks leaves no lead", () => {
+  const clock = new ToldClock();
+  const time = new HybridClock(clock, 0);
+  const pausing = (reading: number): number => (clock.pass(20), reading);
+  vi.spyOn(clock, "wallMs").mockImplementation(() => pausing(clock.wall));
+  vi.spyOn(clock, "monotonicMs").mockImplementation(() => pausing(clock.monotonic));
+
+  time.next();
+  vi.restoreAllMocks();
+
+  expect(timestampToMs(time.next())).toBe(clock.wall);
 });
