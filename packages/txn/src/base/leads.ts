@@ -59,9 +59,11 @@ export function versionOfDate(leads: Leads, dateMs: number): Timestamp {
   const matching = periods.flatMap(({ lead, version }, index) => {
     const next = periods[index + 1];
     if (version < lead.version) return [];
-    if (next === undefined || version < next.lead.version) return [{ lead, version }];
+    if (next === undefined || version < next.lead.version)
+      return [{ lead, version, isSkipped: false }];
     // The calendar may have skipped the date, for example while the store was closed.
-    return next.version < next.lead.version ? [{ lead, version: next.lead.version - 1 }] : [];
+    if (next.version >= next.lead.version) return [];
+    return [{ lead, version: next.lead.version - 1, isSkipped: true }];
   });
   const latest = matching.at(-1)!;
   const earlier = matching.findLast(
@@ -74,6 +76,7 @@ export function versionOfDate(leads: Leads, dateMs: number): Timestamp {
       version > latest.version && leadMs <= earlierLeadMs + CLOCK_TOLERANCE_MS,
   );
   if (!isUndone) return latest.version;
+  if (latest.isSkipped) return earlier.version; // the clock was behind, and never showed the date again
   const message =
     "the database's clock was set back, and showed this time twice; " +
     `pass version ${earlier.version} for the first time, or ${latest.version} for the second`;

@@ -69,6 +69,13 @@ test("a date that the clock has shown twice is refused once the clock has gone f
   expect(hoursOf(leads, 2)).toBeCloseTo(2);
 });
 
+test("a clock that was far behind for a while leaves the earlier dates as they were", () => {
+  const leads = [lead(0, 1000), lead(1, 0)];
+
+  expect(hoursOf(leads, -3)).toBeCloseTo(-3);
+  expect(hoursOf(leads, 2)).toBeCloseTo(2);
+});
+
 test("a date that the calendar has skipped means the last version before the gap", () => {
   expect(versionOfDate([lead(0, -5)], hour(2))).toBe(timestampFromMs(NOON_MS) - 1);
   expect(versionOfDate([lead(0, 9), lead(1, 5)], hour(-6))).toBe(timestampFromMs(hour(1)) - 1);
