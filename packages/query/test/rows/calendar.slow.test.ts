@@ -161,6 +161,29 @@ test.for([2 * MINUTE_MS, HOUR_MS, YEAR_MS])(
     }),
 );
 
+test("a delay and a schedule keep their times after the clock was behind for a moment", () =>
+  withClock(async ({ db, pause, nowMs, setClock }) => {
+    const queue = db.queue<string>("mail");
+    const startMs = nowMs();
+    const due = new Date(startMs + 7.5 * MINUTE_MS);
+    const schedule = { cron: `${due.getUTCMinutes()} * * * *`, data: "scheduled" };
+    const runs: [data: string, minute: number][] = [];
+    await queue.add("delayed", { delayMs: 5 * MINUTE_MS });
+    await queue.schedule("hourly", schedule);
+
+    setClock(-YEAR_MS);
+    await queue.schedule("hourly", schedule);
+    queue.work(({ data }) => runs.push([data, Math.round((nowMs() - startMs) / MINUTE_MS)]));
+    await pause(MINUTE_MS);
+    setClock(0);
+    await pause(8 * MINUTE_MS);
+
+    expect(runs).toEqual([
+      ["delayed", 5],
+      ["scheduled", Math.round((due.setUTCSeconds(0, 0) - startMs) / MINUTE_MS)],
+    ]);
+  }));
+
 test("a schedule whose time a wrong clock has stored is corrected after a restart", async () => {
   const storage = newStorage();
   await withClock(async ({ db, setClock }) => {

@@ -31,7 +31,14 @@ import { checkedIdKey } from "../../rows/document-id.ts";
 import type { RowStore } from "../../rows/row-store.ts";
 import { decodeDocumentRow, rowKey, storedDocument } from "../../rows/rows.ts";
 import type { DocumentChange } from "../../rows/write-parts.ts";
-import { type JobMembers, type StoredJob, encodeJob, putAt, readJob } from "./job-rows.ts";
+import {
+  type JobMembers,
+  type StoredJob,
+  encodeJob,
+  postponedRunAt,
+  putAt,
+  readJob,
+} from "./job-rows.ts";
 
 /** A round reads no further job once it has read so much. The worker sends the remaining results again. */
 const ROUND_BYTES: number = 2 << 20;
@@ -140,6 +147,11 @@ export class ClaimRound {
     if (job?.members.runAt === undefined) return;
     const [{ runAt, attempt: last, attempts, error }, now] = [job.members, this.#now()];
     if (isDate(runAt) && runAt > now) return;
+    const later = postponedRunAt(job.members, this.#parts.rows);
+    if (later !== undefined) {
+      const delayMs = later.getTime() - now.getTime();
+      return void this.#put(job, { attempt: last, runAt: later, delayMs, error });
+    }
     const { claims, jobs } = this.#draft;
     const claim = this.#parts.beat + jobs.length;
     const attempt = typeof last === "number" ? last + 1 : 1;

@@ -5,10 +5,12 @@ import {
   MemberWalk,
   decodeMembers,
   encodeDocument,
+  isDate,
 } from "@kvs/codec/internal";
 import { objectWith } from "../../execution/queries.ts";
 import { idOf } from "../../rows/document-id.ts";
 import { type RowTarget, documentRow } from "../../rows/document-input.ts";
+import type { RowStore } from "../../rows/row-store.ts";
 import { decodeDocumentRow, storedDocument } from "../../rows/rows.ts";
 import type { DocumentChange } from "../../rows/write-parts.ts";
 
@@ -22,6 +24,7 @@ const NAMES = [
   "attempt",
   "runAt",
   "delayMs",
+  "commitRunAt",
   "claim",
   "dueAt",
   "startedAt",
@@ -56,6 +59,15 @@ export function readJob(key: Uint8Array, before: Uint8Array): StoredJob {
   const walk = new MemberWalk(document.data, DATA);
   const data = walk.find() === "found" ? document.data.subarray(walk.from, walk.to) : NO_DATA;
   return { key, id: idOf(document), before, members: decodeMembers(document.data, MEMBERS), data };
+}
+
+/**
+ * Returns the date until which a document that seems due must still wait, if any. Its `runAt` was
+ * moved back with the calendar, which has caught up with the commit time since.
+ */
+export function postponedRunAt({ commitRunAt }: JobMembers, rows: RowStore): Date | undefined {
+  const isAhead = isDate(commitRunAt) && commitRunAt.getTime() > rows.calendarMs();
+  return isAhead && rows.calendar!.leadMs() === 0 ? commitRunAt : undefined;
 }
 
 export function encodeJob(

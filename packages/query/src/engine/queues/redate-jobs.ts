@@ -3,7 +3,8 @@
  *
  * Every `runAt` is in calendar time. A date that a user gave stays right whatever the clock did. The
  * end of a delay and the next time of a schedule were computed from the wrong clock, and lie too
- * far in the future.
+ * far in the future. If it is the present clock that is wrong, the correction must be undone later.
+ * So a document also gets `commitRunAt`, its `runAt` in commit time: see `postponedRunAt`.
  */
 import { compareBytes, isDate, toDate } from "@kvs/codec/internal";
 import { type Evaluation, UNORDERED, CLOCK_TOLERANCE_MS, timestampToMs } from "@kvs/txn/internal";
@@ -62,10 +63,13 @@ async function redate(
   if (!isDate(runAt)) return;
   const isSchedule = isScheduleKey(key);
   const corrected = isSchedule
-    ? { runAt: correctedRunAt(job.members, runAt, rows) }
+    ? { runAt: correctedRunAt(job.members, runAt, rows.calendarMs(), rows.timeZones) }
     : correctedDelay(job.members, runAt, timestampToMs(row.version), rows);
   if (corrected.runAt === runAt) return;
-  const members = { ...job.members, ...corrected };
+  const commitRunAt = isSchedule
+    ? correctedRunAt(job.members, laterOf(runAt, job.members), rows.nowMs(), rows.timeZones)
+    : toDate(corrected.runAt.getTime() + Math.floor(rows.calendar!.leadMs()));
+  const members = { ...job.members, ...corrected, commitRunAt };
   const document = encodeJob(members, job.data, isSchedule ? "schedule" : "job");
   const evaluate = async (): Promise<Evaluation> => {
     // Whoever has changed the document meanwhile has used the corrected calendar.
@@ -75,6 +79,11 @@ async function redate(
     return mutationsFor(documents.target(collection, true), changes);
   };
   await rows.write([key], evaluate, undefined, UNORDERED);
+}
+
+/** The calendar may go back twice. */
+function laterOf(runAt: Date, { commitRunAt }: JobMembers): Date {
+  return isDate(commitRunAt) && commitRunAt > runAt ? commitRunAt : runAt;
 }
 
 /** @param writtenMs The commit time of the job's row, from which its `delayMs` counts. */

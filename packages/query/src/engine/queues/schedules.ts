@@ -6,7 +6,8 @@
  * 2. `runAt` advances past the present, so all missed times together fire once.
  * 3. A time is skipped while the schedule's last job is waiting or running.
  * 4. Nothing that happens to a job changes its schedule.
- * 5. If the calendar goes back, `runAt` goes back to the next time that has not fired.
+ * 5. If the calendar goes back, `runAt` goes back to the next time that has not fired. If it
+ *    returns before that, so does `runAt`.
  *
  * Format: docs/formats/queues.md.
  */
@@ -26,7 +27,14 @@ import { checkedIdKey } from "../../rows/document-id.ts";
 import { SPACE_BYTES, rowKey } from "../../rows/rows.ts";
 import type { RoundParts } from "./claim-round.ts";
 import { firedSpansOf, nextUnfiredMs, withFired } from "./fired-times.ts";
-import { type JobMembers, type StoredJob, encodeJob, putAt, readJob } from "./job-rows.ts";
+import {
+  type JobMembers,
+  type StoredJob,
+  encodeJob,
+  postponedRunAt,
+  putAt,
+  readJob,
+} from "./job-rows.ts";
 
 /** The `_id` of a schedule is an object, so the first byte of its key tells it from a job. */
 const OBJECT_TAG: number = encodeValueKey({})[0]!;
@@ -61,9 +69,10 @@ export async function fireSchedule(
   const id = `${nameOf(schedule)}@${dueAt.toISOString()}`;
   const jobKey = keyOf(id);
   if (rows.transactions.isLocked(key) || rows.transactions.isLocked(jobKey)) return undefined;
-  const next = timesOf(schedule.members, rows.timeZones) ?? NEVER;
-  const fired = withFired(firedSpansOf(schedule.members), dueAt, next);
-  const nextMs = nextUnfiredMs(fired, nowMs, next);
+  const later = postponedRunAt(schedule.members, rows);
+  const times = later
+    ? { runAt: later }
+    : timesAfter(schedule.members, dueAt, nowMs, rows.timeZones);
   let isAdded = false;
   const isUnfinished = async (jobId: unknown): Promise<boolean> => {
     if (!isJobKey(jobId)) return false;
@@ -75,12 +84,13 @@ export async function fireSchedule(
     const current = (await rows.readForWrite(key))?.value;
     isAdded = false;
     if (current === undefined || compareBytes(current, row) !== 0) return mutationsFor(target, []);
-    isAdded = !(await isUnfinished(lastKey)) && (await rows.readForWrite(jobKey)) === undefined;
+    if (later === undefined && !(await isUnfinished(lastKey)))
+      isAdded = (await rows.readForWrite(jobKey)) === undefined;
     const advanced = {
       ...schedule.members,
-      runAt: nextMs === Infinity ? undefined : toDate(nextMs),
+      ...times,
+      commitRunAt: undefined,
       lastKey: isAdded ? id : lastKey,
-      fired,
     };
     const changes = [putAt(schedule, encodeJob(advanced, schedule.data, "schedule"), documents)];
     if (isAdded) {
@@ -94,14 +104,28 @@ export async function fireSchedule(
   return isAdded ? jobKey : undefined;
 }
 
+/** Returns the members that change when a schedule fires for `dueAt`. */
+function timesAfter(
+  members: JobMembers,
+  dueAt: Date,
+  nowMs: number,
+  zones: TimeZones | undefined,
+): JobMembers {
+  const next = timesOf(members, zones) ?? NEVER;
+  const fired = withFired(firedSpansOf(members), dueAt, next);
+  const nextMs = nextUnfiredMs(fired, nowMs, next);
+  return { runAt: nextMs === Infinity ? undefined : toDate(nextMs), fired };
+}
+
 /** Rule 5. Returns `runAt` itself unless it lies beyond the schedule's next time. */
 export function correctedRunAt(
   members: JobMembers,
   runAt: Date,
-  time: { calendarMs(): number; readonly timeZones: TimeZones | undefined },
+  nowMs: number,
+  zones: TimeZones | undefined,
 ): Date {
-  const next = timesOf(members, time.timeZones) ?? NEVER;
-  const nextMs = nextUnfiredMs(firedSpansOf(members), Math.floor(time.calendarMs()), next);
+  const next = timesOf(members, zones) ?? NEVER;
+  const nextMs = nextUnfiredMs(firedSpansOf(members), Math.floor(nowMs), next);
   return nextMs < runAt.getTime() ? toDate(nextMs) : runAt;
 }
 
@@ -131,16 +155,14 @@ export function scheduleEncoder(
   return (stored) => {
     const old = stored?.members ?? {};
     const hasSameTimes = old.cron === cron && old.timeZone === timeZone;
-    const runAt =
-      hasSameTimes && isDate(old.runAt)
-        ? correctedRunAt(old, old.runAt, { calendarMs: () => nowMs, timeZones: zones })
-        : toDate(nextMs);
+    const runAt = hasSameTimes && isDate(old.runAt) ? old.runAt : toDate(nextMs);
     const hasSameLimits = old.attempts === attempts && old.timeoutMs === timeoutMs;
     if (runAt === old.runAt && hasSameLimits && compareBytes(stored!.data, data.bytes) === 0)
       return undefined;
     // The spans of another expression say nothing about the times of this one.
-    const fired = hasSameTimes ? old.fired : stored && [];
-    const members = { cron, timeZone, runAt, attempts, timeoutMs, lastKey: old.lastKey, fired };
+    const { fired, commitRunAt }: JobMembers = hasSameTimes ? old : { fired: stored && [] };
+    const times = { cron, timeZone, runAt, commitRunAt };
+    const members = { ...times, attempts, timeoutMs, lastKey: old.lastKey, fired };
     return encodeJob(members, data.bytes, "schedule");
   };
 }
