@@ -50,6 +50,22 @@ test("sixteen callers commit in an embedded store, a server and a cluster, and l
     for (const db of all) expect([await db.inDoubt(), await decisionCount(db)]).toEqual([[], 0]);
   }));
 
+test("a write that follows from a pending read of another database, and fails, rolls both back", () =>
+  withClusters({ clusters: [["a"]] }, async (world) => {
+    const [remote, local] = [await world.connect("a"), await world.open("e")];
+
+    const call = transactionAcross([remote, local], async ([from, to]) => {
+      await from.put("n", 1);
+      from
+        .get("n")
+        .then(() => to.put("n", 1, { ifVersion: 7 }))
+        .catch(() => undefined);
+    });
+
+    await expect(call).rejects.toMatchObject({ code: "VERSION_MISMATCH" });
+    expect(await counts(remote, local)).toEqual([0, 0]);
+  }));
+
 test("the body gets a tuple, and its result is returned", () =>
   withClusters(EMBEDDED, async (world) => {
     const [a, b] = [await world.open("a"), await world.open("b")];

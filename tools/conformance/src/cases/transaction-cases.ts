@@ -41,6 +41,11 @@ export const TRANSACTION_CASES: readonly ConformanceCase[] = [
         (tx, _id) => tx.collection("lines").insert({ _id }),
         (tx, key) => tx.put(key, 2, { ifVersion: 0 }),
         async (tx, key) => tx.put(key, (await tx.get("other")) ?? 2, { ifVersion: 0 }),
+        async (tx, _id) => {
+          await tx.collection("lines").findOne({ price: { $exists: false } });
+          await tx.scan().toArray();
+          await tx.collection("lines").insert({ _id });
+        },
       ];
 
       for (const write of writes) {

@@ -6,22 +6,19 @@
  * resumes in the first of these at the earliest, and its caller only after the second. So a function
  * that awaits all its calls leaves none pending, also if the calls return synchronously.
  */
-import type { CallerContext, Executor } from "../../executors/executor.ts";
-import type { AnswerTo, DataRequest } from "../../requests/requests.ts";
+import { andThen } from "@kvs/env/internal";
+import type { Batches, CallerContext, Executor } from "../../executors/executor.ts";
+import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../../requests/requests.ts";
 
 /** The code that awaits a call gets this many microtasks to make its next call. */
 const QUIET_MICROTASKS = 16;
 const RESOLVED: Promise<void> = Promise.resolve();
 
-export class PendingCalls implements Executor {
-  /** False in a transaction whose caller commits it, and so has the promises of all its calls. */
-  isTracking = false;
+/** Passes the calls of a transaction through its `PendingCalls`. */
+export class TrackedCalls implements Executor {
+  /** Absent in a transaction whose caller commits it, and so has the promises of all its calls. */
+  pending: PendingCalls | undefined = undefined;
   readonly #inner: Executor;
-  #count = 0;
-  /** The first error after the function has returned. */
-  #failure: { readonly error: unknown } | undefined;
-  /** Set once the function has returned. */
-  #onIdle: (() => void) | undefined;
 
   constructor(inner: Executor) {
     this.#inner = inner;
@@ -31,15 +28,60 @@ export class PendingCalls implements Executor {
     request: R,
     context: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
-    if (!this.isTracking) return this.#inner.execute(request, context);
+    const { pending } = this;
+    if (pending === undefined) return this.#inner.execute(request, context);
+    const answer = pending.track(() => this.#inner.execute(request, context));
+    if (REQUEST_FORMATS[request.type].answer.type !== "batches") return answer;
+    return andThen(answer, (batches) =>
+      trackedBatches(batches as Batches<unknown>, pending),
+    ) as AnswerTo<R>;
+  }
+}
+
+/** Each step of a cursor is a call. A step that fails after `close` has no reader, and harms nothing. */
+function trackedBatches<T>(batches: Batches<T>, pending: PendingCalls): Batches<T> {
+  let isOpen = true;
+  return {
+    next: (itemsMax, bytesMax) =>
+      pending.track(
+        () => batches.next(itemsMax, bytesMax),
+        () => isOpen,
+      ),
+    readAhead: (itemsMax) => batches.readAhead?.(itemsMax),
+    close: () => {
+      isOpen = false;
+      return pending.track(
+        () => batches.close(),
+        () => false,
+      );
+    },
+  };
+}
+
+/** The calls of one run of a function, in all its transactions. */
+export class PendingCalls {
+  #isFinished = false;
+  #count = 0;
+  /** The first error after the function has returned. */
+  #failure: { readonly error: unknown } | undefined;
+  /** Set once the function has returned. */
+  #onIdle: (() => void) | undefined;
+
+  /** Makes a call. @param matters Whether its failure must fail the commit. Default: always. */
+  track<T>(call: () => T, matters?: () => boolean): T {
+    if (this.#isFinished) return call();
+    const onFailure =
+      matters === undefined
+        ? this.#noteFailure
+        : (error: unknown): void => void (matters() && this.#noteFailure(error));
     this.#count++;
     try {
-      const answer = this.#inner.execute(request, context);
+      const answer = call();
       const settled: Promise<unknown> = answer instanceof Promise ? answer : RESOLVED;
-      void settled.then(nothing, this.#noteFailure).then(this.#end);
+      void settled.then(nothing, onFailure).then(this.#end);
       return answer;
     } catch (error) {
-      void RESOLVED.then(() => this.#noteFailure(error)).then(this.#end);
+      void RESOLVED.then(() => onFailure(error)).then(this.#end);
       throw error;
     }
   }
@@ -53,7 +95,7 @@ export class PendingCalls implements Executor {
    */
   finish(): Promise<void> | undefined {
     if (this.#count > 0) return this.#untilQuiet();
-    this.isTracking = false;
+    this.#isFinished = true;
     return undefined;
   }
 
@@ -62,7 +104,7 @@ export class PendingCalls implements Executor {
       await new Promise<void>((resolve) => (this.#onIdle = resolve));
       for (let left = QUIET_MICROTASKS; left > 0 && this.#count === 0; left--) await RESOLVED;
     } while (this.#count > 0);
-    this.isTracking = false;
+    this.#isFinished = true;
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 

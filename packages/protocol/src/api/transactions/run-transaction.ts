@@ -9,6 +9,7 @@ import {
   type RetryOptions,
   type TransactionOptions,
 } from "../../data/transaction-options.ts";
+import { PendingCalls } from "./pending-calls.ts";
 
 export const DEADLINE_MS_DEFAULT = 30_000;
 /** The pause before a retry is a random fraction of this delay. */
@@ -20,8 +21,7 @@ interface Attempt extends Pick<Transaction, "id" | "rollback"> {
   /** As that of `ExecutorTransaction`. */
   sendSingly?(): void;
   /** As those of `ExecutorTransaction`. */
-  trackCalls?(): void;
-  finishCalls?(): Promise<void> | undefined;
+  trackCalls?(pending: PendingCalls): void;
   delayClose?(commit: Promise<unknown>): Promise<unknown>;
   /** As that of `ExecutorTransaction`. */
   rollBackAndConfirm?(): Promise<void>;
@@ -104,14 +104,15 @@ async function runOnce<R, T extends Attempt>(
   sendsSingly: boolean,
 ): Promise<R> {
   if (sendsSingly) tx.sendSingly?.();
-  tx.trackCalls?.();
+  const calls = new PendingCalls();
+  tx.trackCalls?.(calls);
   let result: R;
   try {
     result = await body(tx);
   } catch (error) {
     return await rollBackAfter(tx, error);
   }
-  const pending = tx.finishCalls?.();
+  const pending = calls.finish();
   try {
     await (pending === undefined ? tx.commit() : commitAfter(tx, pending));
   } catch (error) {

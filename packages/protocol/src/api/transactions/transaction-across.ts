@@ -47,6 +47,7 @@ import {
   acrossGlobalId,
 } from "../../requests/across-requests.ts";
 import type { RequestOf } from "../../requests/requests.ts";
+import { PendingCalls } from "./pending-calls.ts";
 import {
   type AcrossParty,
   checkDatabases,
@@ -220,9 +221,10 @@ class Attempt {
   async run<R>(body: (transactions: Transaction[]) => Promise<R>): Promise<R> {
     try {
       const views = [...new Set(this.#transactions)];
-      for (const view of views) view.trackCalls();
+      const calls = new PendingCalls();
+      for (const view of views) view.trackCalls(calls);
       const result = await body(this.#transactions);
-      await Promise.all(views.map(async (view) => view.finishCalls()));
+      await calls.finish();
       // One after the other, since no database sees a deadlock across several.
       for (const view of views) await view.finishWrites();
       return result;

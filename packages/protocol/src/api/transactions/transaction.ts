@@ -8,7 +8,7 @@ import {
   NotingWrites,
   type RunningCommits,
 } from "./at-commit.ts";
-import { PendingCalls } from "./pending-calls.ts";
+import { type PendingCalls, TrackedCalls } from "./pending-calls.ts";
 import { CallerStackExecutor } from "../caller-stack.ts";
 import type { Declarations } from "../collections/declarations.ts";
 import { type Collection, ExecutorCollection } from "../collections/collection.ts";
@@ -155,7 +155,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   readonly #kv: ExecutorKeyValue;
   /** Those of the database handle. Absent in a migration. */
   readonly declarations: Declarations | undefined;
-  readonly #pending: PendingCalls;
+  readonly #tracked: TrackedCalls;
   readonly #calls: Executor;
   /** The result of the first commit or prepare. */
   #ending: number | Promise<unknown> | undefined = undefined;
@@ -168,9 +168,9 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     super(executor);
     this.declarations = declarations;
     this.notedWrites = new NotedWrites(executor, commits);
-    this.#pending = new PendingCalls(this.notedWrites);
-    this.#kv = new ExecutorKeyValue(this.#pending);
-    this.#calls = new CallerStackExecutor(this.#pending);
+    this.#tracked = new TrackedCalls(this.notedWrites);
+    this.#kv = new ExecutorKeyValue(this.#tracked);
+    this.#calls = new CallerStackExecutor(this.#tracked);
   }
 
   get atCommit(): AtCommit {
@@ -182,14 +182,9 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
     await this.notedWrites.finish();
   }
 
-  /** Begins to note which calls are pending, for `finishCalls`. */
-  trackCalls(): void {
-    this.#pending.isTracking = true;
-  }
-
-  /** As `PendingCalls.finish`. */
-  finishCalls(): Promise<void> | undefined {
-    return this.#pending.finish();
+  /** Notes all further calls in `pending`. */
+  trackCalls(pending: PendingCalls): void {
+    this.#tracked.pending = pending;
   }
 
   /** As `NotedWrites.delayClose`. */
@@ -276,7 +271,7 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
     checkCollectionName(name);
     if (options !== undefined) this.declarations?.declareInTransaction(name, options);
-    return new ExecutorCollection<T, Id>(this.#pending, name, true);
+    return new ExecutorCollection<T, Id>(this.#tracked, name, true);
   }
 
   queue<Data>(name: string): QueueWriter<Data> {
