@@ -26,7 +26,8 @@ import { type GatewayDependencies } from "./gateway-dependencies.ts";
 const REQUEST_HEADERS = ["if-match", "if-none-match", "idempotency-key", "traceparent"];
 /** Of the connection between the nodes, and not of the answer. */
 const HOP_HEADERS = ["connection", "keep-alive", "transfer-encoding", "content-length", "date"];
-const STATUS_HANDLER_FAILED = 500;
+/** The only server error with which a port refuses a request before its handler has run. */
+const STATUS_UNAVAILABLE = 503;
 
 export function isForwarded({ headers }: HttpRequest): boolean {
   return headers.has(FORWARDED_HEADER);
@@ -91,8 +92,12 @@ export async function forwardRequest(
   }
   // Every response of the API has this header. Any other response comes from the member's port.
   if (answer.headers?.has("x-content-type-options") === true) return passedOn(answer);
-  if (answer.status !== STATUS_HANDLER_FAILED) return undefined;
+  if (isRefusal(answer)) return undefined;
   throw outcomeUnknown(`${member} failed while it executed the request`, request);
+}
+
+function isRefusal({ status }: HttpResponse): boolean {
+  return status < 500 || status === STATUS_UNAVAILABLE;
 }
 
 function outcomeUnknown(

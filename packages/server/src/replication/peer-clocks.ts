@@ -14,7 +14,7 @@ import { type Clock } from "@kvs/env";
 import { type Message, type NodeId, type RaftTransport } from "@kvs/raft/internal";
 import { CLOCK_TOLERANCE_MS } from "@kvs/txn/internal";
 
-/** A reading is renewed after this time. A response that takes longer says too little. */
+/** A reading is renewed after this time. */
 const RENEW_MS = 1000;
 /** A reading, or a leader's verdict, counts for this long. */
 const VALID_MS = 30_000;
@@ -88,7 +88,8 @@ export class PeerClocks {
     } else if (message.type === "heartbeat-response" && message.clock !== undefined) {
       const { askedMs, wallMs } = message.clock;
       const monotonicMs = this.#clock.monotonicMs();
-      if (monotonicMs < askedMs || monotonicMs - askedMs > RENEW_MS) return;
+      // A reading can be wrong by half the time that its response took.
+      if (monotonicMs < askedMs || monotonicMs - askedMs > CLOCK_TOLERANCE_MS) return;
       const offsetMs = wallMs - (askedMs + monotonicMs) / 2;
       this.#readings.set(message.from, { monotonicMs, offsetMs });
       this.#verdict = { monotonicMs: -Infinity, errorMs: 0 }; // this node leads now
