@@ -12,7 +12,8 @@ import { wait } from "../src/walks.ts";
 
 /** The server's default limit. */
 const DEFAULT_MAX = 10_000;
-const CONNECTIONS_MAX = fixtureSize(1000, DEFAULT_MAX);
+/** With fewer, the heap's first growth, up to 45 MB, would outweigh what the connections cost. */
+const CONNECTIONS_MAX = fixtureSize(4000, DEFAULT_MAX);
 /** Connections that never say hello. They end after 10 s, so on a busy machine they cannot help to fill the server. */
 const MUTE = CONNECTIONS_MAX / 10 - 1;
 /** Sockets beside them that send nothing at all. */
