@@ -77,11 +77,16 @@ export function checked(schema: Schema, value: DocumentValue, at: string): unkno
   if (properties !== undefined && isDocument(value)) {
     return checkedMembers(schema, entriesOf(value), at);
   }
+  return checkedWhole(schema, value, at);
+}
+
+/** Checks a value whose parts the schema does not describe. */
+function checkedWhole(schema: Schema, value: DocumentValue, at: string): unknown {
   if (schema.enum?.includes(value as string) === false) {
     throw badRequest(`${at} must be one of ${schema.enum.join(", ")}`);
   }
   if (schema.read !== undefined) return schema.read(value);
-  const isInteger = [type].flat().includes("integer") && isOfType(value, "integer");
+  const isInteger = [schema.type].flat().includes("integer") && isOfType(value, "integer");
   return isInteger ? inRange(schema, toPlain(value) as number, at) : value;
 }
 

@@ -155,6 +155,7 @@ test.for(["killed", "closed"])("a group of live queries outlives a %s owner", as
 /** A backup that uploads nothing. */
 const IDLE_BACKUP: ReturnType<NonNullable<FolderRequest["backup"]>["plan"]> = {
   holdBytes: 1 << 20,
+  check: () => Promise.resolve(),
   start: async () => ({
     status: () => ({ state: "ok" }) as never,
     flush: () => Promise.resolve(),
@@ -169,8 +170,8 @@ test("an owner that leaves serves the others while it waits for a failing backup
   const { clock } = machine.a.environment;
   const failing: typeof IDLE_BACKUP = {
     ...IDLE_BACKUP,
-    start: async (store) => ({
-      ...(await IDLE_BACKUP.start(store)),
+    start: async (store, stop) => ({
+      ...(await IDLE_BACKUP.start(store, stop)),
       settle: (timeoutMs) => sleep(clock, timeoutMs).then(() => false),
       close: (timeoutMs = 10_000) => sleep(clock, timeoutMs),
     }),

@@ -388,9 +388,7 @@ test("a document of a dropped collection is put back, also with an object that l
   await openRow(page, "Odd");
   await button(dialog, "Put back").click();
 
-  await expect
-    .poll(() => things.find({}, { sort: { name: 1 } }).toArray())
-    .toMatchObject(documents);
+  await expect.poll(() => things.find({ sort: { name: 1 } }).toArray()).toMatchObject(documents);
 });
 
 test("of two points with one id and one time, only the chosen one is edited, updated, deleted and put back", async () => {

@@ -571,11 +571,8 @@ export class ClientConnection extends ManyFields {
     const hasSessions = offersSessions(replica, principal);
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
     const compression = this.#outbox.compression?.choose(hello.compression);
-    const move = this.#host.accounts?.tenants.get(hello.database)?.move;
-    const site = {
-      ...siteOf(cluster.status(), hasSessions),
-      hasMovedIn: move?.phase === "arrived",
-    };
+    const hasMovedIn = isMovedIn(this.#host, name);
+    const site = { ...siteOf(cluster.status(), hasSessions), hasMovedIn };
     const agreed = {
       hasSessions,
       takesTraces,
@@ -715,6 +712,10 @@ function neverSettle(): Promise<void> {
 
 function silenceError(what: string, ms: number): KvsError {
   return protocolError("DEADLINE_EXCEEDED", `${what} for ${ms} ms; reconnect`);
+}
+
+function isMovedIn({ accounts }: ConnectionHost, database: string): boolean {
+  return accounts?.tenants.get(database)?.move?.phase === "arrived";
 }
 
 /** The welcome's facts about the node, so that no client mistakes a standby for the primary. */

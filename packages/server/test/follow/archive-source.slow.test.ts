@@ -50,7 +50,8 @@ function openEmbedded(
     const target = new MemoryObjectStore(environment, objects);
     return BackupWriter.start(environment, { source, target, takeOver }) as never;
   };
-  return openEngine(environment, { ...SMALL, path }, { holdBytes: 1 << 20, start });
+  const plan = { holdBytes: 1 << 20, check: () => Promise.resolve(), start };
+  return openEngine(environment, { ...SMALL, path }, plan);
 }
 
 test("a follower of a cluster's target gets every commit, and its lag grows while the cluster is idle", async () => {

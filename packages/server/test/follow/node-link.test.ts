@@ -25,7 +25,7 @@ async function helloTo(welcome: Welcome): Promise<unknown> {
     const link = await NodeLink.connect(environment, "source:5000", undefined);
     outcome = await link.hello("standby", undefined).catch((error: unknown) => error);
   });
-  await simulation.run({ forMs: 1000 });
+  await simulation.run({ untilMs: 1000 });
   return outcome;
 }
 

@@ -224,7 +224,15 @@ async function* linesOf(
     return;
   }
   const form = format === "canonical" ? format : undefined;
-  for await (const document of documents("Writing")) {
+  yield* jsonLines(documents("Writing"), form, onLoss);
+}
+
+async function* jsonLines(
+  documents: AsyncIterable<AnyDocument>,
+  form: "canonical" | undefined,
+  onLoss: (text: string) => void,
+): AsyncGenerator<string> {
+  for await (const document of documents) {
     const losses: string[] = [];
     yield `${exportedJson(document, form, { losses })}\n`;
     for (const loss of losses) onLoss(loss);

@@ -24,10 +24,7 @@ function withSales(body: (database: HostedDatabase) => Promise<void>): Promise<v
 }
 
 function aggregate(database: Database, pipeline: object[]): Promise<unknown> {
-  return database
-    .collection("sales")
-    .aggregate(pipeline as never)
-    .toArray();
+  return database.collection("sales").aggregate(pipeline).toArray();
 }
 
 const FAILURES: Record<string, (database: HostedDatabase) => Promise<unknown>> = {
