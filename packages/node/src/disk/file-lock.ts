@@ -38,6 +38,7 @@
 import { type DiskErrorCode, type FileLock, KvsError } from "@kvs/env";
 import { spawn } from "node:child_process";
 import {
+  type BigIntStats,
   closeSync,
   constants,
   existsSync,
@@ -294,7 +295,8 @@ class OpenLock implements HeldLock {
   readonly reach: Reach;
   readonly #path: string;
   #deps: LockDependencies | undefined;
-  readonly #inode: number;
+  /** The file that is locked. A `number` would round the 64-bit inodes of some file systems. */
+  readonly #file: Pick<BigIntStats, "dev" | "ino">;
   readonly #watch: NodeJS.Timeout | undefined;
   /** What owners leave behind: see `traceOf`. */
   #trace: string | undefined;
@@ -306,7 +308,7 @@ class OpenLock implements HeldLock {
     this.reach = deps.reach;
     this.#path = deps.path;
     this.#deps = deps;
-    this.#inode = statSync(deps.path).ino;
+    this.#file = statSync(deps.path, { bigint: true });
     leaveTime(deps.path);
     // Not where the system does not tell: then only a file that is gone or replaced is noticed.
     if (deps.reach === "everybody" || !this.#hasBytes()) return;
@@ -345,9 +347,10 @@ class OpenLock implements HeldLock {
     return Promise.resolve();
   }
 
-  /** Whether the path still leads to the file that is locked. */
+  /** Whether the path still leads to the locked file. Each volume numbers its own inodes. */
   #isThere(): boolean {
-    return statSync(this.#path, { throwIfNoEntry: false })?.ino === this.#inode;
+    const found = statSync(this.#path, { bigint: true, throwIfNoEntry: false });
+    return found?.ino === this.#file.ino && found.dev === this.#file.dev;
   }
 
   /** Whether SQLite's lock is there, or could be taken back before anybody else had it. */

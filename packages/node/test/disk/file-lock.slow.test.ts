@@ -1,7 +1,7 @@
 import { noTrace } from "@kvs/env/internal";
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cp, readFile, realpath, rename, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, readFile, realpath, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
@@ -358,6 +358,27 @@ test.skipIf(!canMount).for(["at", "above"])(
 
     expect(lock({})).toMatch(/^DISK_LOCK_UNRELIABLE.*use a named volume.*KVS_SINGLE_PROCESS=1/);
     expect(lock({ KVS_SINGLE_PROCESS: "1" })).toBe("locked\n");
+  },
+);
+
+test.skipIf(!canMount)(
+  "a lock is lost if another volume has a file of the same inode at its path",
+  async () => {
+    const folder = await tempFolder();
+    const path = join(folder, "volume", "LOCK");
+    await mkdir(dirname(path));
+    const mount = `mount -t tmpfs none "${dirname(path)}"`;
+    const program = `import { execSync } from "node:child_process";
+    import { lockFile } from ${JSON.stringify(import.meta.resolve("../../src/disk/file-lock.ts"))};
+    execSync(${JSON.stringify(mount)});
+    const lock = await lockFile(${JSON.stringify(path)});
+    execSync(${JSON.stringify(`${mount} && touch "${path}"`)});
+    while (lock.isHeld());`;
+
+    const command = ["-rm", process.execPath, "--input-type=module", "-e", program];
+    const { status } = spawnSync("unshare", command, { timeout: 20_000 });
+
+    expect(status).toBe(0);
   },
 );
 
