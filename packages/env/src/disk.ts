@@ -227,9 +227,9 @@ export interface File {
  * - `DISK_TOO_MANY_FILES` (retryable): too many files are open; raise `ulimit -n`.
  * - `DISK_LOCKED`: another process or thread has the folder open. Stop it, open the folder with `shared` in every process,
  *   or use a server.
- * - `DISK_LOCK_LOST`: KVS has stopped using the folder, because the folder or its lock file was removed, replaced or taken
- *   over. With `readOnly`, it can also mean that another process changed the data. Close the database, find out what else
- *   uses the folder, and open it again.
+ * - `DISK_LOCK_LOST`: KVS has stopped using the folder, because the folder or one of its files was removed or replaced, or
+ *   its lock was taken over. With `readOnly`, it can also mean that another process changed the data. Close the
+ *   database, find out what else uses the folder, and open it again.
  * - `DISK_LOCK_UNRELIABLE`: file locks do not keep other processes out of this mount. Use a local disk or a named volume,
  *   or set `KVS_SINGLE_PROCESS=1` if only one process uses the folder at a time.
  * - `DISK_NOT_EMPTY`: the directory to remove still contains files.

@@ -19,6 +19,7 @@ import { diskError, errnoOf, fromSystemError } from "./disk-error.ts";
 import { type HeldLock, lockFile, lockedError, shareLock } from "./file-lock.ts";
 import { requireReliableLocks } from "./lock-doubt.ts";
 import { openNodeFile } from "./node-file.ts";
+import { RemovalWatch } from "./removal-watch.ts";
 import { IS_WINDOWS, problemOfName, removeFile, renameFile, whileHeld } from "./windows-files.ts";
 import { WriteTimes } from "./write-times.ts";
 
@@ -47,6 +48,7 @@ export class NodeDisk implements Disk {
   readonly #root: string;
   readonly #trace: Trace;
   readonly #writeTimes = new WriteTimes();
+  readonly #removals = new RemovalWatch();
   /**
    * Locks that are held or being taken, by resolved path. The locks themselves are kept, so that one
    * whose user forgot it is not collected, and thereby given up.
@@ -88,7 +90,9 @@ export class NodeDisk implements Disk {
     let flags = readOnly ? constants.O_RDONLY : constants.O_RDWR;
     if (options.create !== undefined && options.create !== false) flags |= constants.O_CREAT;
     if (options.create === "exclusive") flags |= constants.O_EXCL;
-    const own = { trace: this.#trace, writeTimes: this.#writeTimes, lock: this.#lockOver(place) };
+    const lock = this.#lockOver(place);
+    const removals = lock === undefined || readOnly ? undefined : this.#removals;
+    const own = { trace: this.#trace, writeTimes: this.#writeTimes, lock, removals };
     if ((flags & constants.O_CREAT) !== 0) checkNewNames("open", path, place);
     return this.#run("open", path, "none", () =>
       whileHeld(() =>
@@ -98,14 +102,18 @@ export class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#run("rename", from, "unknown", () => {
+    return this.#run("rename", from, "unknown", async () => {
       checkNewNames("rename to", to, this.#resolve(to));
+      await this.#removals.expectRemoval(this.#resolve(to));
       return renameFile(this.#resolve(from), this.#resolve(to));
     });
   }
 
   unlink(path: string): Promise<void> {
-    return this.#run("unlink", path, "unknown", () => removeFile(this.#resolve(path)));
+    return this.#run("unlink", path, "unknown", async () => {
+      await this.#removals.expectRemoval(this.#resolve(path));
+      return removeFile(this.#resolve(path));
+    });
   }
 
   list(directory: string): Promise<string[]> {

@@ -18,6 +18,8 @@
  * 5. Once the lock is lost under which it was opened, it answers `DISK_LOCK_LOST` to every call but `close`.
  * 6. With `firstSeen`, a read answers `DISK_LOCK_LOST` once the file has changed. The system sets the time of a file before it
  *    changes the bytes, so a look after the read is enough.
+ * 7. Once another program has removed a file that was opened under a lock, syncs and durable writes
+ *    answer `DISK_LOCK_LOST`. Reads go on, so that the data can still be copied out.
  *
  * Source: Rebello et al., "Can Applications Recover from fsync Failures?" (USENIX ATC 2020).
  */
@@ -48,8 +50,12 @@ import { type DiskFault, diskError, errnoOf, fromSystemError } from "./disk-erro
 import { type HeldLock } from "./file-lock.ts";
 import { QuickCalls } from "./quick-calls.ts";
 import { performance } from "../real-timers.ts";
+import { type RemovalWatch } from "./removal-watch.ts";
 import { type WriteTimes } from "./write-times.ts";
 import { type ZeroTarget, fillWithZeros } from "./zero-fill.ts";
+
+/** Durable writes check rule 7 at most this often, so that a commit stays one system call. */
+const REMOVAL_CHECK_MS = 100;
 
 /** How to open a file. */
 export interface NodeFileOptions {
@@ -66,6 +72,8 @@ export interface NodeFileOptions {
   readonly writeTimes: WriteTimes;
   /** Under which it was opened. */
   readonly lock: Pick<HeldLock, "isHeld" | "lostError"> | undefined;
+  /** For a file that must keep a name: rule 7. */
+  readonly removals?: RemovalWatch | undefined;
   /** For a file that must not change: how its reader first found each place. This one is added if it is new. */
   readonly firstSeen?: Map<string, Stats> | undefined;
 }
@@ -80,7 +88,10 @@ export async function openNodeFile(options: NodeFileOptions): Promise<File> {
   const fd = await settle<number>((done) => openFd(place, flags, mode, done));
   const stats = await settle<Stats>((done) => fstat(fd, done));
   if (options.firstSeen?.has(place) === false) options.firstSeen.set(place, stats);
-  if (!stats.isDirectory()) return new NodeFile(fd, options);
+  if (!stats.isDirectory()) {
+    options.removals?.add(fd, stats);
+    return new NodeFile(fd, options);
+  }
   await closed(fd);
   throw diskError("DISK_DENIED", { operation: "open", path });
 }
@@ -94,6 +105,9 @@ class NodeFile extends ManyFields implements File {
   readonly #writeTimes: WriteTimes;
   readonly #lock: Pick<HeldLock, "isHeld" | "lostError"> | undefined;
   readonly #firstSeen: Stats | undefined;
+  readonly #removals: RemovalWatch | undefined;
+  /** When the file was last seen to have a name. */
+  #namedMs = -Infinity;
   /** The O_DSYNC descriptor; `undefined` before it is needed, -1 where there is none. */
   #durableFd: number | undefined;
   readonly #reads = new QuickCalls();
@@ -114,6 +128,7 @@ class NodeFile extends ManyFields implements File {
     this.#writeTimes = options.writeTimes;
     this.#lock = options.lock;
     this.#firstSeen = options.firstSeen?.get(options.place);
+    this.#removals = options.removals;
   }
 
   size(): Promise<number> {
@@ -193,7 +208,10 @@ class NodeFile extends ManyFields implements File {
   }
 
   datasync(): Promise<void> {
-    return this.#call("sync", () => this.#syncs.sync());
+    return this.#call("sync", () => {
+      this.#checkNamed("sync");
+      return this.#syncs.sync();
+    });
   }
 
   truncate(sizeBytes: number): Promise<void> {
@@ -230,6 +248,7 @@ class NodeFile extends ManyFields implements File {
       });
     }
     assert(this.#callCount === 0, "no call is under way when the descriptors are closed");
+    this.#removals?.delete(this.#fd);
     try {
       if (this.#durableFd !== undefined && this.#durableFd !== NO_FD) await closed(this.#durableFd);
       await closed(this.#fd);
@@ -273,6 +292,17 @@ class NodeFile extends ManyFields implements File {
     throw diskError("DISK_LOCK_LOST", { ...this.#fault("read"), advice });
   }
 
+  /** Rule 7. */
+  #checkNamed(operation: string): void {
+    const isRemoved = this.#removals?.isRemoved(this.#fd) === true;
+    this.#namedMs = isRemoved ? -Infinity : performance.now();
+    if (!isRemoved) return;
+    const advice =
+      "another program removed or replaced the file while it was open: " +
+      "export the data before you close the store, or restore a backup";
+    throw diskError("DISK_LOCK_LOST", { ...this.#fault(operation), advice });
+  }
+
   #checkWritable(operation: string): void {
     if (this.#readOnly) throw diskError("DISK_READ_ONLY", this.#fault(operation));
   }
@@ -297,6 +327,7 @@ class NodeFile extends ManyFields implements File {
     const times = this.#writeTimes;
     const blocks = mayBlock && fd !== this.#fd && times.mayBlock(source.length);
     const startMs = performance.now();
+    if (startMs - this.#namedMs >= REMOVAL_CHECK_MS) this.#checkNamed("write");
     try {
       let done = 0;
       while (done < source.length) {

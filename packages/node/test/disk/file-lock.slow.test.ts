@@ -314,6 +314,42 @@ test("once a lock's file is gone or replaced, what it guards is neither read nor
   }
 });
 
+test("a file that another program removes under a lock can be read, but not made durable", async () => {
+  const { disk, path } = await lockPath();
+  await disk.makeDirectory("log");
+  const lock = await disk.lock(path);
+  const file = await disk.open("log/segment", { create: true });
+  const write = (): Promise<unknown> =>
+    file.writeDurableAt(new Uint8Array(8), 0).catch((error: unknown) => error);
+  await write();
+
+  await rm(join(dirname(path), "log", "segment"));
+
+  const lost = { code: "DISK_LOCK_LOST", message: expect.stringContaining("removed or replaced") };
+  await expect.poll(write).toMatchObject(lost);
+  expect(await write()).toMatchObject(lost);
+  await expect(file.datasync()).rejects.toMatchObject(lost);
+  expect(await file.readAt(new Uint8Array(8), 0)).toBe(8);
+  await file.close();
+  await lock.release();
+});
+
+test("a file that its own disk removes or replaces under a lock can still be synced", async () => {
+  const { disk, path } = await lockPath();
+  const lock = await disk.lock(path);
+  const names = ["replaced", "removed"];
+  const files = await Promise.all(names.map((name) => disk.open(name, { create: true })));
+
+  await disk.rename("removed", "replaced");
+  await disk.unlink("replaced");
+
+  for (const file of files) {
+    await expect(file.datasync()).resolves.toBeUndefined();
+    await file.close();
+  }
+  await lock.release();
+});
+
 test("a file is guarded by the lock next to it, whichever was taken first", async () => {
   const { disk, path } = await lockPath();
   await disk.makeDirectory("inner");
