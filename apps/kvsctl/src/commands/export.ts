@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { type FileHandle, open, realpath, stat, unlink } from "node:fs/promises";
-import { dirname } from "node:path";
+import { type FileHandle, open, readlink, realpath, stat, unlink } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import { type ReadNotes } from "@kvs/codec/internal";
@@ -167,12 +167,11 @@ export async function intoFile<T>(
   fill: (stream: Writable) => Promise<T>,
 ): Promise<T> {
   const named = callersPath(file);
-  const path = await realpath(named).catch(() => named); // a link stays one
-  const old = await stat(path).catch(() => undefined);
+  const old = await stat(named).catch(() => undefined);
   try {
     // A pipe or a device is written to: a file must not take its place.
-    if (old?.isFile() === false) return await fillFile(await open(path, "w"), fill, false);
-    return await replaceFile(path, old?.mode ?? OWNER_ONLY, fill);
+    if (old?.isFile() === false) return await fillFile(await open(named, "w"), fill, false);
+    return await replaceFile(await targetOf(named), old?.mode ?? OWNER_ONLY, fill);
   } catch (error) {
     const { syscall, code } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
@@ -181,6 +180,21 @@ export async function intoFile<T>(
       ? "close the program that has it open"
       : "check the directory, its permissions and the free disk space";
     throw new CommandFailure(`${file} cannot be written (${code}); ${advice}`, { cause: error });
+  }
+}
+
+/**
+ * Follows symbolic links, also to a file that does not exist. Replacing the link itself would put
+ * the file on the wrong volume while the right one is not mounted.
+ */
+async function targetOf(path: string): Promise<string> {
+  try {
+    return await realpath(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ELOOP") throw error;
+    const target = await readlink(path).catch(() => undefined);
+    if (target === undefined) return path;
+    return targetOf(resolve(await realpath(dirname(path)), target));
   }
 }
 
