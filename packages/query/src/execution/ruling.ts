@@ -139,14 +139,16 @@ export class RuleReader {
   }
 
   /**
-   * `undefined` unless the name has the space of an ordinary collection. A reserved space counts,
-   * so that a transaction that reads it conflicts with its first document.
+   * `undefined` unless the name is that of an ordinary collection. A reserved space is not an empty
+   * collection, in which a negated lookup would match everything. Only such a space is searched for a
+   * document, and that makes a transaction conflict with its first one.
    */
   async spaceOf(name: string): Promise<number | undefined> {
     const listed = readListed(
       await this.#view.read(listKey(this.#resolver.database, "collection", name)),
     );
-    return (listed.isView ?? listed.isSeries) === true ? undefined : listed.space;
+    if ((listed.isView ?? listed.isSeries) === true) return undefined;
+    return (await this.#resolver.spaces.exists(listed, this.#view)) ? listed.space : undefined;
   }
 
   /** @returns `undefined` if the collection is missing. */
