@@ -88,6 +88,8 @@ interface MoreChanges {
   readonly marks?: readonly Mutation[];
   /** A space that gets its first name. */
   readonly incoming?: number;
+  /** Whether the change stores only what a first write would, so that the writes under way stay valid. */
+  readonly keepsWrites?: boolean;
 }
 
 /** The drop of a database, which takes several commits if the database has keys. */
@@ -163,7 +165,7 @@ export class CollectionService {
     };
     await whileMoved(async () => {
       await this.#spaces.reserve(this.#database, collection);
-      await this.#rewrite([collection], decide, context);
+      await this.#rewrite([collection], decide, context, { keepsWrites: !hasOptions });
     });
     return answer;
   }
@@ -429,7 +431,7 @@ export class CollectionService {
     names: readonly string[],
     decide: (found: readonly Found[]) => Soon<readonly Outcome[]>,
     { write, onCommit }: Origin,
-    { marks = [], incoming }: MoreChanges = {},
+    { marks = [], incoming, keepsWrites = false }: MoreChanges = {},
   ): Promise<boolean> {
     const [database, list] = [this.#database, this.#spaces];
     const keys = names.map((name) => listKey(database, "collection", name));
@@ -474,9 +476,10 @@ export class CollectionService {
         list.forget(database, renamed, decided);
         if (incoming !== undefined) list.catalogs.release(incoming);
       };
-      return { entries, rows: [...markers, ...rows], proposing };
+      return { entries, rows: [...markers, ...rows], ...(!keepsWrites && { proposing }) };
     };
-    const locked = { spaces: [...spaces, incoming].filter((space) => space !== undefined), keys };
+    const outdated = keepsWrites ? [] : [...spaces, incoming];
+    const locked = { spaces: outdated.filter((space) => space !== undefined), keys };
     return list.catalogs.changeAll(locked, evaluate, write, onCommit);
   }
 

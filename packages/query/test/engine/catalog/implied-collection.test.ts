@@ -136,3 +136,17 @@ test("a rename onto a new collection either precedes its first insert or is refu
     }
     expect(outcomes.size).toBe(2);
   }));
+
+test("createCollection without options does not disturb a transaction that inserts into the new collection", () =>
+  withDatabase(newStorage(), async (database) => {
+    const tx = await database.begin();
+    await tx.collection("events").insert({ _id: "a" });
+
+    const answers = await Promise.all([0, 1].map(() => database.createCollection("events")));
+    expect(await namesIn(database)).toEqual(["events"]);
+    await tx.collection("events").insert({ _id: "b" });
+    await tx.commit();
+
+    expect(answers.filter(Boolean)).toHaveLength(1);
+    expect(await database.collection("events").count()).toBe(2);
+  }));
