@@ -3,9 +3,8 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
 /**
  * What an inverted index refuses. Nothing has changed, and a repetition fails the same way.
  *
- * - `SEARCH_TOO_MANY_TERMS`: a prefix, wildcard, regular expression or fuzzy term matches too many indexed terms, or a
- *   phrase's words occur too often in one document. The message gives the limit. Make the search more specific, or the
- *   phrase shorter.
+ * - `SEARCH_TOO_MANY_TERMS`: a prefix, wildcard, regular expression or fuzzy term matches too many indexed terms. The
+ *   message gives the limit. Make the search more specific.
  * - `SEARCH_TOO_MANY_CLAUSES`: a search has more than 1,024 clauses, or 16,384 in the fields of a dynamic mapping, or nests
  *   them more than 256 levels deep. Search for fewer words, or in fewer fields.
  * - `SEARCH_DAMAGED_INDEX`: a row of a search index is missing or unreadable. Drop the index and create it again.

@@ -4,14 +4,19 @@ import { PhraseCounter } from "./phrase.ts";
 import type { BooleanQuery, EachFieldQuery, LeafQuery, PhraseQuery, Query } from "./query.ts";
 import { termTestOf } from "./term-sets.ts";
 
+/** `matches` cannot pause, so it gives up a phrase after so many slices of its count: about 0.1 s. */
+const PHRASE_SLICES_MAX = 2048;
+
 /**
  * Whether a search would find a document, without an index. A fuzzy query has no `maxExpansions` here, because that depends on the
  * other documents. So a search may miss a document that this accepts, and under `mustNot` find one that this refuses.
+ *
+ * @param ifUnknown The answer if it depends on a phrase that takes too long to count.
  */
-export function matches(query: Query, document: AnalyzedDocument): boolean {
+export function matches(query: Query, document: AnalyzedDocument, ifUnknown = true): boolean {
   if ("field" in query) {
     const field = document.fields.find(({ name }) => name === query.field);
-    return field !== undefined && matchesField(query, field);
+    return field !== undefined && (matchesField(query, field) ?? ifUnknown);
   }
   switch (query.type) {
     case "all":
@@ -19,14 +24,14 @@ export function matches(query: Query, document: AnalyzedDocument): boolean {
     case "none":
       return false;
     case "boolean":
-      return matchesBoolean(query, document);
+      return matchesBoolean(query, document, ifUnknown);
     case "eachField":
-      return matchesAnyField(query, document);
+      return matchesAnyField(query, document, ifUnknown);
     case "disMax":
-      return query.queries.some((clause) => matches(clause, document));
+      return query.queries.some((clause) => matches(clause, document, ifUnknown));
     case "boost":
     case "constant":
-      return matches(query.query, document);
+      return matches(query.query, document, ifUnknown);
     default:
       return unreachable(query, "query");
   }
@@ -35,21 +40,28 @@ export function matches(query: Query, document: AnalyzedDocument): boolean {
 function matchesAnyField(
   { prefix, query, weightOf }: EachFieldQuery,
   document: AnalyzedDocument,
+  ifUnknown: boolean,
 ): boolean {
   return document.fields
     .filter(({ name }) => name.startsWith(prefix))
     .map(({ name }) => name.slice(prefix.length))
-    .some((suffix) => weightOf(suffix) !== undefined && matches(inField(query, suffix), document));
+    .some(
+      (suffix) =>
+        weightOf(suffix) !== undefined && matches(inField(query, suffix), document, ifUnknown),
+    );
 }
 
-function matchesField(query: LeafQuery, field: AnalyzedField): boolean {
+function matchesField(query: LeafQuery, field: AnalyzedField): boolean | undefined {
   if (query.type === "exists") return true;
   if (query.type === "term") return field.terms.includes(query.term);
   if (query.type === "phrase") return matchesPhrase(query, field);
   return field.terms.some(termTestOf(query));
 }
 
-function matchesPhrase(query: PhraseQuery, { terms, positions }: AnalyzedField): boolean {
+function matchesPhrase(
+  query: PhraseQuery,
+  { terms, positions }: AnalyzedField,
+): boolean | undefined {
   if (query.terms.length < 2) return terms.includes(query.terms[0]!);
   if (positions === undefined) return false;
   const found = new Map(query.terms.map((term) => [term, [] as number[]]));
@@ -57,18 +69,26 @@ function matchesPhrase(query: PhraseQuery, { terms, positions }: AnalyzedField):
   const lists = query.terms.map((term) => found.get(term)!);
   if (lists.some((list) => list.length === 0)) return false;
   const counter = new PhraseCounter(query);
-  // A search is refused because of such a document, so the document matters to it.
-  if (lists.reduce((sum, list) => sum + list.length, 0) > counter.positionsMax) return true;
-  for (const [at, list] of lists.entries())
-    for (const position of list) counter.places[at]!.add(position);
-  return counter.count() > 0;
+  for (const [at, place] of counter.places.entries())
+    if (!place.isRepetition) for (const position of lists[at]!) place.add(position);
+  counter.begin();
+  for (let slices = 0; slices < PHRASE_SLICES_MAX; slices++) {
+    const frequency = counter.countSlice();
+    if (frequency !== undefined) return frequency > 0;
+  }
+  return undefined;
 }
 
-function matchesBoolean(query: BooleanQuery, document: AnalyzedDocument): boolean {
+function matchesBoolean(
+  query: BooleanQuery,
+  document: AnalyzedDocument,
+  ifUnknown: boolean,
+): boolean {
   const { must = [], filter = [], should = [], mustNot = [] } = query;
-  const test = (clause: Query): boolean => matches(clause, document);
+  const test = (clause: Query): boolean => matches(clause, document, ifUnknown);
   const minimum = minimumOf(query);
-  if (!must.every(test) || !filter.every(test) || mustNot.some(test)) return false;
+  if (!must.every(test) || !filter.every(test)) return false;
+  if (mustNot.some((clause) => matches(clause, document, !ifUnknown))) return false;
   return minimum === 0 || should.filter(test).length >= minimum;
 }
 

@@ -1,14 +1,17 @@
-import { indexError } from "../postings/index-error.ts";
+import type { Sliced } from "@kvs/env";
 import type { SegmentView } from "../postings/index-state.ts";
+import type { Loader } from "../postings/loader.ts";
 import { END } from "../postings/ordinal-set.ts";
 import type { PostingsCursor } from "../postings/postings-cursor.ts";
 import type { Bm25 } from "./bm25.ts";
 import type { PhraseQuery } from "./query.ts";
 import { NO_FLOOR, type Scorer } from "./scorers.ts";
 
-/** A phrase is counted in one document without a pause. So many positions, or steps of a sloppy phrase, take about 0.1 s. */
-const POSITIONS_MAX = 1 << 23;
-const SLOPPY_STEPS_MAX = 1 << 25;
+/**
+ * A count pauses after about so many steps. It has no limit, because hidden documents influence
+ * which documents a scorer comes to, and an error at one of them would reveal that.
+ */
+const SLICE_STEPS = 4096;
 
 /** Scores a phrase as one term, whose frequency is how often the phrase occurs. It reads positions only where all terms are. */
 export class PhraseScorer implements Scorer {
@@ -18,20 +21,23 @@ export class PhraseScorer implements Scorer {
   readonly #cheapest: readonly PostingsCursor[];
   readonly #counter: PhraseCounter;
   readonly #bm25: Bm25;
+  readonly #loader: Loader;
   readonly #view: SegmentView;
   #floor = NO_FLOOR;
   /** As in `AnyScorer`. */
   #from = 0;
   #match = -1;
   #score = 0;
+  /** The document of the last count that was begun. An interrupted attempt resumes that count. */
+  #countingOrdinal = -1;
 
-  /** @param view Its deleted and hidden documents never count as exceeding the limit of positions. */
   constructor(
     terms: readonly PostingsCursor[],
     counter: PhraseCounter,
     bm25: Bm25,
-    view: SegmentView,
+    { loader, view }: { readonly loader: Loader; readonly view: SegmentView },
   ) {
+    this.#loader = loader;
     this.#view = view;
     this.#terms = terms;
     this.#cheapest = terms.toSorted((left, right) => left.cost - right.cost);
@@ -71,19 +77,33 @@ export class PhraseScorer implements Scorer {
     }
     if (norm === 0 || this.#bm25.of(counter.isExact ? least : sum, norm) <= this.#floor)
       return false;
-    if (sum > counter.positionsMax) {
-      if (this.#view.visible?.has(this.#from) === false) return false;
-      throw tooManyPositions(counter.positionsMax);
-    }
-    for (let at = 0; at < terms.length; at++) {
-      const reader = terms[at]!.positions();
-      const place = counter.places[at]!.clear();
-      for (let left = terms[at]!.frequency, position = 0; left > 0; left--)
-        place.add((position += reader.next()));
-    }
-    const frequency = counter.count();
+    // A long count costs more than the test whether the document is hidden.
+    if (sum > SLICE_STEPS && this.#view.visible?.has(this.#from) === false) return false;
+    const frequency = this.#count();
     this.#score = this.#bm25.of(frequency, norm);
     return frequency > 0;
+  }
+
+  #count(): number {
+    if (this.#countingOrdinal !== this.#from) {
+      const terms = this.#terms;
+      for (let at = 0; at < terms.length; at++) {
+        const place = this.#counter.places[at]!;
+        if (place.isRepetition) continue;
+        const reader = terms[at]!.positions();
+        place.clear();
+        for (let left = terms[at]!.frequency, position = 0; left > 0; left--)
+          place.add((position += reader.next()));
+        this.#loader.charge(terms[at]!.frequency);
+      }
+      this.#counter.begin();
+      this.#countingOrdinal = this.#from;
+    }
+    for (;;) {
+      const frequency = this.#counter.countSlice();
+      if (frequency !== undefined) return frequency;
+      this.#loader.spend(SLICE_STEPS);
+    }
   }
 
   score(): number {
@@ -112,42 +132,46 @@ export class PhraseScorer implements Scorer {
   }
 }
 
-function tooManyPositions(limit: number): Error {
-  const message =
-    `the words of a phrase occur more than ${limit} times in one document; ` +
-    'search for a shorter phrase, or set "slop" to 0';
-  return indexError("SEARCH_TOO_MANY_TERMS", message, { limit });
-}
-
 /** A term of a phrase, with its positions in one document. */
 class Place {
   /** Its position in the phrase. */
   readonly offset: number;
   /** The other places of the phrase that have the same term. No two of them may use one position of the document. */
   readonly twins: Place[] = [];
+  /** Whether an earlier place has the same term. This place then reads the positions of that one, and needs no `add`. */
+  readonly isRepetition: boolean;
+  readonly #source: Place;
   readonly #positions: number[] = [];
   #count = 0;
   #next = 0;
   /** Where the phrase would begin if this term were in its place at its current position. */
   start = 0;
 
-  constructor(offset: number) {
+  constructor(offset: number, earlier: Place | undefined) {
     this.offset = offset;
+    this.isRepetition = earlier !== undefined;
+    this.#source = earlier ?? this;
   }
 
-  clear(): this {
-    this.#count = this.#next = 0;
-    return this;
+  clear(): void {
+    this.#count = 0;
   }
 
   add(position: number): void {
     this.#positions[this.#count++] = position;
   }
 
+  /** Moves to its first position. */
+  rewind(): void {
+    this.#next = 0;
+    this.advance();
+  }
+
   /** Moves to its next position, if it has one. */
   advance(): boolean {
-    if (this.#next === this.#count) return false;
-    this.start = this.#positions[this.#next++]! - this.offset;
+    const source = this.#source;
+    if (this.#next === source.#count) return false;
+    this.start = source.#positions[this.#next++]! - this.offset;
     return true;
   }
 
@@ -160,20 +184,21 @@ class Place {
 export class PhraseCounter {
   readonly places: readonly Place[];
   readonly isExact: boolean;
-  /** The most positions that all places may get together. */
-  readonly positionsMax: number;
   readonly #slop: number;
   /** The greatest `start` of all places. */
   #end = 0;
+  /** The work since the last pause. */
+  #steps = 0;
+  #exactCount = 0;
+  #sloppyCount: Sliced<number> | undefined;
 
   constructor({ terms, positions, slop = 0 }: PhraseQuery) {
-    this.places = terms.map((_, at) => new Place(positions?.[at] ?? at));
+    const places: Place[] = [];
+    for (const [at, term] of terms.entries())
+      places.push(new Place(positions?.[at] ?? at, places[terms.indexOf(term)]));
+    this.places = places;
     this.isExact = slop === 0;
     this.#slop = slop;
-    this.positionsMax = Math.min(
-      POSITIONS_MAX,
-      this.isExact ? Infinity : Math.floor(SLOPPY_STEPS_MAX / terms.length),
-    );
     if (this.isExact) return;
     for (const [at, place] of this.places.entries()) {
       const isTwin = (other: Place, index: number): boolean =>
@@ -182,32 +207,53 @@ export class PhraseCounter {
     }
   }
 
-  count(): number {
-    for (const place of this.places) if (!place.advance()) return 0;
-    return this.isExact ? this.#countExact() : this.#countSloppy();
+  /** Begins a count. Every place must have at least one position. */
+  begin(): void {
+    for (const place of this.places) place.rewind();
+    this.#exactCount = 0;
+    if (!this.isExact) this.#sloppyCount = this.#countSloppy();
   }
 
-  #countExact(): number {
+  /** Continues the count, and returns its result, or `undefined` at a pause. */
+  countSlice(): number | undefined {
+    return this.isExact ? this.#countExact() : this.#sloppyCount!.next().value;
+  }
+
+  /** Adds work, and tells whether it is time to pause. */
+  #needsPause(steps: number): boolean {
+    if ((this.#steps += steps) < SLICE_STEPS) return false;
+    this.#steps = 0;
+    return true;
+  }
+
+  /** After a pause it compares all places again. A generator would make the count in a short text take twice as long. */
+  #countExact(): number | undefined {
     const { places } = this;
     const first = places[0]!;
-    for (let count = 0; ;) {
+    for (;;) {
       let isMatch = true;
       for (const place of places) {
-        while (place.start < first.start) if (!place.advance()) return count;
+        for (; place.start < first.start; this.#steps++)
+          if (!place.advance()) return this.#exactCount;
         if (place.start > first.start) isMatch = false;
+        if (this.#needsPause(1)) return undefined;
       }
-      if (isMatch) count++;
+      if (isMatch) this.#exactCount++;
       // Every place moves on after a match, so the phrase is never more frequent than one of its terms.
-      for (const place of places)
-        if ((isMatch || place === first) && !place.advance()) return count;
+      if (!(isMatch ? this.#advanceAll() : first.advance())) return this.#exactCount;
     }
+  }
+
+  #advanceAll(): boolean {
+    for (const place of this.places) if (!place.advance()) return false;
+    return true;
   }
 
   /**
    * As Lucene does: the place that starts first moves on while it stays the first, and the narrowest spread of the starts that
    * this has given is one occurrence. If its spread is within the slop, it counts 1 / (1 + spread).
    */
-  #countSloppy(): number {
+  *#countSloppy(): Sliced<number> {
     if (!this.#spreadTwins()) return 0;
     let frequency = 0;
     for (let hasMore = true; hasMore;) {
@@ -216,7 +262,9 @@ export class PhraseCounter {
       let spread = this.#end - first.start;
       while ((hasMore = this.#advance(first)) && first.start <= second) {
         spread = Math.min(spread, this.#end - first.start);
+        if (this.#needsPause(1)) yield;
       }
+      if (this.#needsPause(this.places.length)) yield;
       if (spread <= this.#slop) frequency = Math.fround(frequency + Math.fround(1 / (1 + spread)));
     }
     return frequency;
@@ -226,6 +274,7 @@ export class PhraseCounter {
   #spreadTwins(): boolean {
     this.#end = -Infinity;
     for (const place of this.places) {
+      this.#steps += place.twins.length;
       for (const twin of place.twins)
         if (twin.offset < place.offset && !place.advance()) return false;
       this.#end = Math.max(this.#end, place.start);
@@ -245,6 +294,7 @@ export class PhraseCounter {
   #advance(first: Place): boolean {
     for (let place = first; place.advance();) {
       this.#end = Math.max(this.#end, place.start);
+      this.#steps += place.twins.length;
       const position = place.start + place.offset;
       const met = place.twins.find((twin) => twin.start + twin.offset === position);
       if (met === undefined) return true;

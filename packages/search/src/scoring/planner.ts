@@ -203,7 +203,7 @@ export class Planner {
         found.map((entries) => this.#postings(entries, at)!),
         counter,
         bm25,
-        this.#sources.views[at]!,
+        { loader: this.#sources.loader, view: this.#sources.views[at]! },
       );
     };
   }

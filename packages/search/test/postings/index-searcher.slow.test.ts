@@ -1,6 +1,7 @@
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test, vi } from "vitest";
 import { InvertedIndex, type Query, type SearchWork, type Visibility } from "../../src/index.ts";
 import { matches } from "../../src/scoring/matches.ts";
+import { PhraseCounter } from "../../src/scoring/phrase.ts";
 import {
   MapIndex,
   NEVER_WAITS,
@@ -222,17 +223,39 @@ test("hidden terms do not count toward the limit of a fuzzy term or a prefix", a
   expect(await whole.visibleTo(firstIds(1)).count(prefix)).toBe(1);
 });
 
-test("a deleted or hidden document does not make a phrase fail", async () => {
+test("a phrase is not counted in a long document that is deleted or hidden", async () => {
   const stored = new MapIndex();
   await stored.replace(texts(["b", "a ".repeat(5000)]));
-  const whole = await stored.open();
-  const query = phrase("a ".repeat(100).trim(), 1);
-  const inBoolean: Query = { type: "boolean", should: [term("b"), query] };
+  const query: Query = { type: "boolean", should: [term("b"), phrase("a ".repeat(100).trim(), 1)] };
+  using begin = vi.spyOn(PhraseCounter.prototype, "begin");
 
-  await expect(whole.count(inBoolean)).rejects.toThrow("SEARCH_TOO_MANY_TERMS");
-  expect(await whole.visibleTo(firstIds(1)).count(inBoolean)).toBe(1);
+  expect(await (await stored.open()).visibleTo(firstIds(1)).count(query)).toBe(1);
   await stored.replace([{ id: idOf(1), document: undefined }]);
-  expect(await (await stored.open()).count(inBoolean)).toBe(1);
+  expect(await (await stored.open()).count(query)).toBe(1);
+
+  expect(begin).not.toHaveBeenCalled();
+});
+
+test.for([0, 1])("a phrase with a slop of %i pauses within one long document", async (slop) => {
+  const stored = new MapIndex();
+  await stored.replace(texts(["a ".repeat(4000), `${"a ".repeat(4000)}b`]));
+  const wait = vi.fn<() => Promise<void>>(() => Promise.resolve());
+  const pausing = await stored.index.open(stored.rows, { wait });
+  const query = phrase("a ".repeat(100).trim(), slop);
+
+  const hits = await pausing.topById(query, { limit: 1 });
+
+  expect(wait.mock.calls.length).toBeGreaterThan(50);
+  expect(hits).toHaveLength(1);
+  expect(hits).toEqual(await (await stored.open()).topById(query, { limit: 1 }));
+});
+
+test("matches accepts a document in which a phrase takes too long to count, also under mustNot", () => {
+  const long = text(`${"a ".repeat(50_000)}x x x b`);
+  const query = phrase(`${"a ".repeat(500)}b`, 1);
+
+  expect(matches(query, long)).toBe(true);
+  expect(matches({ type: "boolean", must: [term("x")], mustNot: [query] }, long)).toBe(true);
 });
 
 test("equal scores that were written in no order give their least ids after a small share of them", async () => {
@@ -267,13 +290,12 @@ describe("a sloppy phrase", () => {
     expect(matches(phrase("a b a", 9), text("a b"))).toBe(false);
   });
 
-  test("is refused if counting it in one document would hold up all other work", async () => {
-    const repeated = (count: number): string => "a ".repeat(count).trim();
+  test("of 1,000 equal words is found only in a text that has as many", async () => {
+    const all = [100, 1000].map((count) => "a ".repeat(count).trim());
 
-    await expect(scoresOf([repeated(100)], phrase(repeated(1000), 1))).rejects.toThrow(
-      "SEARCH_TOO_MANY_TERMS: the words of a phrase occur more than 33554 times in one document",
-    );
-    expect((await scoresOf([repeated(100)], phrase(repeated(100), 1))).size).toBe(1);
+    const scores = await scoresOf(all, phrase(all[1]!, 1));
+
+    expect([...scores.keys()]).toEqual([all[1]]);
   });
 
   test("counts 1 / (1 + distance) for each occurrence", async () => {

@@ -134,10 +134,14 @@ function phraseFrequency(query: PhraseQuery, { terms, positions }: AnalyzedField
       lists.every((list, at) => list.includes(first - offsets[0]! + offsets[at]!));
     return lists[0]!.filter(isStart).length;
   }
+  if (lists.some((list) => list.length === 0)) return 0;
   const counter = new PhraseCounter(query);
   for (const [at, list] of lists.entries())
     for (const position of list) counter.places[at]!.add(position);
-  return counter.count();
+  counter.begin();
+  let frequency: number | undefined;
+  while (frequency === undefined) frequency = counter.countSlice();
+  return frequency;
 }
 
 function fuzzyScores(query: FuzzyQuery, fields: Fields): Scores {

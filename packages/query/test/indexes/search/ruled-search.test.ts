@@ -149,3 +149,23 @@ test("a ruled search reads a bounded part of its matches, and no other documents
     expect((await his.search("text", { total: true })).total).toBe(10);
   });
 });
+
+test.for(["layoffs", "picnic"])(
+  "a long phrase in a long visible text does not fail a ruled search if a hidden text is %j",
+  (text) => {
+    const long = { _id: 2, owner: "bob", text: "x ".repeat(90_000) };
+    return withIndex(
+      [{ text: "search" }],
+      [{ _id: 1, owner: "ada", text }, long],
+      async (opened) => {
+        await opened.things.setRules({ read: { owner: "$$user.sub" } });
+        await untilPacked(opened);
+        const his = opened.database.as({ sub: "bob" }).collection("things");
+        const phrase = `"${"x ".repeat(100)}"`;
+
+        expect((await his.search(`layoffs ${phrase}`)).hits).toHaveLength(0);
+        expect((await his.search(phrase)).hits).toHaveLength(1);
+      },
+    );
+  },
+);
