@@ -10,7 +10,7 @@ import { FuzzyWord } from "./fuzzy.ts";
 import type { FuzzyQuery, TermSetQuery } from "./query.ts";
 import type { Matcher } from "./scorers.ts";
 import type { TermCount } from "./searcher.ts";
-import { type TermSet, termSetOf } from "./term-sets.ts";
+import { type TermSet, nextCandidate, termSetOf } from "./term-sets.ts";
 import { COUNTED_DOCUMENTS_MAX } from "./visible-statistics.ts";
 
 /** The most terms that one clause may stand for. So many take some tens of milliseconds. */
@@ -19,6 +19,8 @@ const DEFAULT_EXPANSIONS = 50;
 /** A term's deleted documents in a segment are counted exactly if that reads at most about so many blocks, and are estimated otherwise. */
 const EXACT_BLOCKS_MAX = 64;
 const BLOCK_POSTINGS = 128;
+/** `fieldsWith` tests at most so many terms of a field, which its caller may not even want. They cost about as much as a lookup. */
+const SIFTED_TERMS_MAX = 256;
 
 /** For each segment, the value of a key in its dictionary. */
 export type TermEntries = readonly (Uint8Array | undefined)[];
@@ -275,6 +277,36 @@ export class Dictionary {
   async *fieldNames(prefix: string): AsyncGenerator<string, void, undefined> {
     for await (const terms of this.#walk(fieldKey(prefix), () => 0))
       yield decodeText(terms.key.slice(1));
+  }
+
+  /**
+   * As `fieldNames`, but leaves out fields that have no term of any set. It takes one forward pass
+   * over each segment, in which a field with one term costs one step.
+   */
+  async fieldsWith(prefix: string, sets: readonly TermSet[]): Promise<string[]> {
+    const names = new Set<string>();
+    const end = termKeys(prefix) + AFTER_TEXT;
+    for (const { segment } of this.#views) {
+      const terms = new TermCursor(this.#loader, segment);
+      let target = termKeys(prefix).slice(0, -1);
+      let keys = "";
+      let tested = 0;
+      await this.#loader.run(() => {
+        for (terms.seek(target); terms.isBefore(end); terms.seek(target)) {
+          const key = terms.key.slice(0);
+          const termStart = key.indexOf(AFTER_TEXT) + 1;
+          const ofField = key.slice(0, termStart);
+          tested = ofField === keys ? tested + 1 : 1;
+          keys = ofField;
+          const term = key.slice(termStart);
+          const candidate = tested > SIFTED_TERMS_MAX ? term : nextCandidate(sets, term);
+          if (candidate === term) names.add(keys.slice(1, -1));
+          target = keys + (candidate === term ? AFTER_TEXT : candidate);
+          this.#loader.spend(8 + sets.length);
+        }
+      });
+    }
+    return [...names].toSorted().map(decodeText);
   }
 
   /** Stops at each key with a prefix that has more postings than `floor` says, with those of deleted documents. */

@@ -1,11 +1,13 @@
 /**
  * Replaces each `eachField` of a query by the sum of its copies for the fields in which it finds a term. Documents choose
- * the names of those fields, so a field that lacks the terms must count toward no limit.
+ * the names of those fields, so a field that lacks the terms must count toward no limit, and must cost next to nothing.
  */
+import type { Turns } from "@kvs/codec/internal";
 import { indexError } from "../postings/index-error.ts";
 import type { Dictionary } from "./dictionary.ts";
 import { clausesOf, inField, withClauses } from "./matches.ts";
 import type { EachFieldQuery, LeafQuery, Query } from "./query.ts";
+import { type TermSet, soughtTermsOf } from "./term-sets.ts";
 
 /** The most leaves of all copies in one query. A document can have 1,000 fields, and each may have the same words. */
 const COPIED_LEAVES_MAX = 16_384;
@@ -18,12 +20,14 @@ interface Copies {
 /** It expands each clause once, so the leaves of the copies keep their identity from one plan to the next. */
 export class FieldExpansion {
   readonly #dictionary: Dictionary;
+  readonly #turns: Turns;
   readonly #occurs: (leaf: LeafQuery) => Promise<boolean>;
   readonly #copies = new WeakMap<Query, Copies>();
 
   /** @param occurs Tells whether a document has one of the terms of a leaf. */
-  constructor(dictionary: Dictionary, occurs: (leaf: LeafQuery) => Promise<boolean>) {
+  constructor(dictionary: Dictionary, turns: Turns, occurs: (leaf: LeafQuery) => Promise<boolean>) {
     this.#dictionary = dictionary;
+    this.#turns = turns;
     this.#occurs = occurs;
   }
 
@@ -31,9 +35,14 @@ export class FieldExpansion {
   async expand(root: Query): Promise<Query> {
     const clauses = partsOf(root).filter((part) => part.type === "eachField");
     if (clauses.length === 0) return root;
+    const names = new Map<string, readonly string[]>();
+    const fresh = clauses.filter((clause) => !this.#copies.has(clause));
+    for (const [prefix, group] of Map.groupBy(fresh, (clause) => clause.prefix))
+      names.set(prefix, await this.#candidateFields(prefix, group));
     let leafCount = 0;
     for (const clause of clauses) {
-      const copies = this.#copies.get(clause) ?? (await this.#copiesOf(clause));
+      const copies =
+        this.#copies.get(clause) ?? (await this.#copiesOf(clause, names.get(clause.prefix)!));
       this.#copies.set(clause, copies);
       checkLeafCount((leafCount += copies.leafCount));
     }
@@ -42,10 +51,25 @@ export class FieldExpansion {
     return replace(root);
   }
 
-  async #copiesOf({ prefix, query, weightOf }: EachFieldQuery): Promise<Copies> {
+  /** The fields in which one of these clauses may find a term, in order. The clauses share one pass over the dictionary. */
+  async #candidateFields(prefix: string, clauses: readonly Query[]): Promise<string[]> {
+    const sets: TermSet[] = [];
+    for (const leaf of clauses.flatMap(partsOf).filter((part) => "field" in part)) {
+      if (leaf.type === "exists" || leaf.field !== prefix)
+        return Array.fromAsync(this.#dictionary.fieldNames(prefix));
+      sets.push(soughtTermsOf(leaf));
+    }
+    return this.#dictionary.fieldsWith(prefix, sets);
+  }
+
+  async #copiesOf(
+    { prefix, query, weightOf }: EachFieldQuery,
+    names: readonly string[],
+  ): Promise<Copies> {
     const should: Query[] = [];
     let leafCount = 0;
-    for await (const name of this.#dictionary.fieldNames(prefix)) {
+    for (const name of names) {
+      await this.#turns.wait();
       const suffix = name.slice(prefix.length);
       const boost = weightOf(suffix);
       if (boost === undefined) continue;

@@ -64,7 +64,9 @@ export class Planner {
 
   constructor(sources: PlannerSources) {
     this.#sources = sources;
-    this.#fields = new FieldExpansion(sources.dictionary, (leaf) => this.#occurs(leaf));
+    this.#fields = new FieldExpansion(sources.dictionary, sources.loader.turns, (leaf) =>
+      this.#occurs(leaf),
+    );
   }
 
   async plan(query: Query, isScored: boolean): Promise<Plan> {

@@ -1,8 +1,8 @@
 /** What the queries for many terms mean, as ranges of a dictionary and as tests of single terms. */
 import { unreachable } from "@kvs/env/internal";
-import { AFTER_TEXT, encodeText, keyAfter } from "../postings/term-key.ts";
+import { AFTER_TEXT, decodeText, encodeText, keyAfter } from "../postings/term-key.ts";
 import { FuzzyWord } from "./fuzzy.ts";
-import type { FuzzyQuery, TermSetQuery } from "./query.ts";
+import type { FuzzyQuery, LeafQuery, TermSetQuery } from "./query.ts";
 
 /** In a parsed wildcard pattern, where all else is a code point. */
 const ANY_CHARACTERS = -1;
@@ -42,6 +42,34 @@ export function termSetOf(query: TermSetQuery): TermSet {
     default:
       return unreachable(query, "query");
   }
+}
+
+/** The terms of which a field needs at least one to match a leaf. */
+export function soughtTermsOf(leaf: Exclude<LeafQuery, { type: "exists" }>): TermSet {
+  const { field } = leaf;
+  if (leaf.type === "term") return termSetOf({ type: "terms", field, terms: [leaf.term] });
+  if (leaf.type === "phrase") return termSetOf({ type: "terms", field, terms: leaf.terms });
+  if (leaf.type !== "fuzzy") return termSetOf(leaf);
+  const word = new FuzzyWord(leaf);
+  return {
+    ranges: [prefixRange(word.prefix)],
+    test: (term) => word.similarity(term.slice(word.prefix.length)) !== undefined,
+    next: () => encodeText(word.prefix) + word.next(),
+  };
+}
+
+/** Returns a term itself if one of the sets has it, and otherwise the least later byte string that they may have. */
+export function nextCandidate(sets: readonly TermSet[], term: string): string {
+  let least = AFTER_TEXT;
+  for (const { ranges, test, next } of sets) {
+    let candidate = ranges.find((range) => term < range[1])?.[0] ?? AFTER_TEXT;
+    if (candidate <= term) {
+      if (test?.(decodeText(term)) !== false) return term;
+      candidate = next?.() ?? keyAfter(term);
+    }
+    if (candidate < least) least = candidate;
+  }
+  return least;
 }
 
 function nearPrefixes(field: string, term: string, maxEdits: number): TermSet {

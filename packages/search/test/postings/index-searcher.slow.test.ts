@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, test, vi } from "vitest";
 import { InvertedIndex, type Query, type SearchWork, type Visibility } from "../../src/index.ts";
+import { Dictionary } from "../../src/scoring/dictionary.ts";
 import { matches } from "../../src/scoring/matches.ts";
 import { PhraseCounter } from "../../src/scoring/phrase.ts";
 import {
@@ -7,6 +8,7 @@ import {
   NEVER_WAITS,
   idOf,
   numberOf,
+  randomOf,
   rowsOf,
   term,
   text,
@@ -257,6 +259,73 @@ test("matches accepts a document in which a phrase takes too long to count, also
   expect(matches(query, long)).toBe(true);
   expect(matches({ type: "boolean", must: [term("x")], mustNot: [query] }, long)).toBe(true);
 });
+
+test.for<Query>([
+  { type: "term", field: "", term: "wool" },
+  { type: "phrase", field: "", terms: ["red", "wool"] },
+  { type: "prefix", field: "", prefix: "woo" },
+  { type: "prefix", field: "", prefix: "wol", maxEdits: 1 },
+  { type: "fuzzy", field: "", term: "vool", maxEdits: 1 },
+  { type: "wildcard", field: "", pattern: "*oo*" },
+])("eachField looks up %j only in the fields that have such a term", async (query) => {
+  const fields = Array.from({ length: 900 }, (_, at) => ({
+    name: `${at % 2 === 0 ? "a" : "é"}${at}`,
+    terms: ["a", "rat", "was", "z"],
+  }));
+  const stored = new MapIndex();
+  await stored.replace([...texts(["red wool"]), { id: idOf(1), document: { fields } }]);
+  const searcher = (await stored.open()).visibleTo(firstIds(1));
+  using find = vi.spyOn(Dictionary.prototype, "find");
+  using expand = vi.spyOn(Dictionary.prototype, "expand");
+  using similar = vi.spyOn(Dictionary.prototype, "similar");
+
+  const count = await searcher.count({ type: "eachField", prefix: "", query, weightOf: () => 1 });
+
+  expect(count).toBe(1);
+  expect([find, expand, similar].flatMap((spy): unknown[] => spy.mock.calls).length).toBeLessThan(
+    5,
+  );
+});
+
+test.for([1, 2, 3])(
+  "eachField finds what a scan finds in tiny, slow pages, with seed %i",
+  async (seed) => {
+    const random = randomOf(seed);
+    const word = (): string =>
+      Array.from({ length: 1 + random(4) }, () => "abcé語"[random(5)]).join("");
+    const documents = Array.from({ length: 60 }, () => ({
+      fields: [{ name: word(), terms: [word(), word(), word()], positions: [0, 1, 2] }],
+    }));
+    const stored = new MapIndex({ hasTinyLimits: true });
+    for (let at = 0; at < documents.length; at += 20)
+      await stored.replace(
+        documents.slice(at, at + 20).map((document, index) => ({ id: idOf(at + index), document })),
+      );
+    const rows = rowsOf(stored.map, () => random(2) === 0);
+
+    for (let round = 0; round < 40; round++) {
+      const field = word().slice(0, random(2));
+      const leaves: Query[] = [
+        { type: "term", field, term: word() },
+        { type: "phrase", field, terms: [word(), word()], slop: 2 },
+        { type: "prefix", field, prefix: word() },
+        { type: "prefix", field, prefix: `${word()}a`, maxEdits: 1 },
+        { type: "fuzzy", field, term: word(), maxEdits: 1, prefixLength: random(2) },
+        { type: "wildcard", field, pattern: `*${word()}` },
+        { type: "range", field, gt: word(), lte: word() },
+      ];
+      const should = leaves
+        .filter(() => random(3) === 0)
+        .map((query): Query => ({ type: "eachField", prefix: field, query, weightOf: () => 1 }));
+      const query: Query = { type: "boolean", should };
+      const searcher = await new InvertedIndex().open(rows, NEVER_WAITS);
+
+      expect(await searcher.count(query)).toBe(
+        documents.filter((each) => matches(query, each)).length,
+      );
+    }
+  },
+);
 
 test("equal scores that were written in no order give their least ids after a small share of them", async () => {
   const stored = new MapIndex();
