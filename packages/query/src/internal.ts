@@ -17,3 +17,4 @@ export {
 export { StoreId } from "./engine/store-id.ts";
 export { versionOfToken } from "./rows/change-log-rows.ts";
 export { readLeads } from "./rows/lead-table.ts";
+export { COUNTER_ROW } from "./rows/space-counter.ts";

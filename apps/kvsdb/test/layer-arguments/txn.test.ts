@@ -271,6 +271,7 @@ test("a transaction refuses wrong arguments, and stays open", async () => {
       "checkCatalog",
       "dependencies",
       "beginCommit",
+      "unlockedRows",
     ],
     internal: [
       "hasWritten",
@@ -289,6 +290,7 @@ test("a transaction refuses wrong arguments, and stays open", async () => {
       "follow",
       "followedOn",
       "noteOrdered",
+      "putUnlocked",
     ],
   });
 });

@@ -1,11 +1,13 @@
+import { compareBytes } from "@kvs/codec";
 import { type Environment, MemoryDisk, sleep } from "@kvs/env";
 import { type DatabaseProvider } from "@kvs/protocol";
 import {
+  COUNTER_ROW,
   DatabaseEngine,
   type LocalDatabase,
   engineDependenciesOf,
 } from "@kvs/query/engine/internal";
-import { type CommitLog, Store, simpleCommitLog } from "@kvs/txn/internal";
+import { BatchReader, type CommitLog, Store, simpleCommitLog } from "@kvs/txn/internal";
 
 export { LocalDatabase as EngineDatabase } from "@kvs/query/engine";
 
@@ -100,12 +102,10 @@ export class EngineDatabases implements DatabaseProvider {
   }
 }
 
-/**
- * Whether a batch only makes room for a new database or collection: then it begins with the row whose key is nothing but
- * zeros at first, after four bytes of its own (docs/formats/batch.md, docs/formats/database.md).
- */
+/** Whether a batch only makes room for a new database or collection. It then begins with the counter of spaces. */
 function isNewSpace(batch: Uint8Array): boolean {
-  return batch.subarray(4, 8).every((byte) => byte === 0);
+  const row = new BatchReader().reset(batch);
+  return row.next() && compareBytes(batch.subarray(row.keyFrom, row.keyTo), COUNTER_ROW) === 0;
 }
 
 function readLater({ clock }: Environment, database: LocalDatabase): void {
