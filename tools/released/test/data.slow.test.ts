@@ -120,7 +120,7 @@ describe.each(RELEASES)("data of $name open whole", (release) => {
     await restoreCopy(environment, createReadStream(join(folder, "data/copy")), path);
 
     const opened = await openEngine(environment, { path });
-    await expectAll(manifest, opened.engine);
+    await expectAll(manifest, opened.engine, { isRestored: true });
     await expectWritable(manifest, opened.engine.database("default"));
     await expectSound(opened);
     await opened.close();
@@ -181,14 +181,28 @@ function openNode(
 async function expectAll(
   manifest: Manifest,
   provider: { open(name: string): Promise<HostedDatabase> },
+  { isRestored = false } = {},
 ): Promise<void> {
   const contents: Record<string, DatabaseContent> = {};
   for (const name of Object.keys(manifest.databases)) {
     contents[name] = await readContent(await provider.open(name));
+    if (isRestored) lowerVersions(contents[name], manifest.databases[name]!);
   }
   expect(contents).toEqual(manifest.databases);
   if (manifest.features !== undefined)
     await checkFeatures(await provider.open("default"), manifest.features);
+}
+
+/** Checks that a restore has raised each collection's versions, and takes that one amount off again. */
+function lowerVersions(restored: DatabaseContent, original: DatabaseContent): void {
+  type Versioned = { _version: number }[];
+  for (const [name, documents] of Object.entries(restored.collections)) {
+    const [raised, before] = [documents, original.collections[name]] as [Versioned, Versioned];
+    if (raised.length === 0) continue;
+    const shift = raised[0]!._version - before[0]!._version;
+    expect(shift, name).toBeGreaterThan(2 ** 32);
+    for (const document of raised) document._version -= shift;
+  }
 }
 
 /** Indexes, schemas and the change log go on, and a session of the gateway remembers its write. */
