@@ -352,7 +352,13 @@ describe("an interrupted restore", () => {
       await new InstantWorld(image).run(async (environment) => {
         if (!image.files().includes("new/pages.kvs")) await restore(environment);
         expect(await contentIn(environment, "new", keyProvider)).toEqual(content);
-        expect(await environment.disk.list("new")).toEqual(["keys", "lock", "log", "pages.kvs"]);
+        expect(await environment.disk.list("new")).toEqual([
+          "keys",
+          "lock",
+          "log",
+          "pages.kvs",
+          "rollback",
+        ]);
       });
     }
   });

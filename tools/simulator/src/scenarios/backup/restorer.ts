@@ -9,6 +9,7 @@ import {
 } from "@kvs/env";
 import { openEngine } from "@kvs/query/engine/internal";
 import { type DiskCall, type SimHost, SimStorage, type Simulation } from "@kvs/sim";
+import { Store } from "@kvs/txn";
 import { type ClusterNotes } from "../cluster/cluster-notes.ts";
 import { DATABASE } from "../cluster/node-process.ts";
 import { rowsOf } from "../cluster/replica-rows.ts";
@@ -137,9 +138,13 @@ export class Restorer {
     const { notes, keyProvider: provider } = this.#deps;
     const isEncrypted = (await environment.disk.stat(`${path}/keys`)) !== undefined;
     const encryption = isEncrypted && provider !== undefined ? { encryption: { provider } } : {};
-    const opened = await openEngine(environment, { ...SMALL_STORE, ...encryption, path });
+    const options = { ...SMALL_STORE, ...encryption, path };
+    // The first engine raises the versions of the collections, so the rows are read before it opens.
+    const restored = await Store.open(environment, options);
+    const rows = await rowsOf(restored);
+    await restored.close();
+    const opened = await openEngine(environment, options);
     const { store, engine } = opened;
-    const rows = await rowsOf(store);
     for (const { message } of await store.check())
       notes.broke("restored stores are sound", message);
     await auditIndexes(store, notes);
