@@ -52,6 +52,8 @@ const OTHER_EXAMPLES = new Map([
 ]);
 /** Versions, times, sizes and rates. */
 const FIGURES = /\d{5,}|[\d:.T-]{23}Z|[\d.]+ ?(\w?B|m?s|documents\/s)\b/g;
+/** The width of a table's column depends on the figures in it. */
+const PADDING = /([ ─])\1+/g;
 
 const COMMANDS = commandsBelow(createProgram("0")).map(({ path, command }) => ({
   path,
@@ -110,7 +112,8 @@ test("every data command does the same on a server, a closed folder and a shared
     const prefix = `${words[0]}-${name}-`;
     const own = words.map((word) => word.replace(/^(?=\w+\.(copy|token)$)/, prefix));
     const { exitCode, stdout, stderr } = await run(...own, ...flags);
-    return { exitCode, text: (stdout + stderr).replaceAll(prefix, "").replaceAll(FIGURES, "N") };
+    const text = (stdout + stderr).replaceAll(prefix, "").replaceAll(FIGURES, "N");
+    return { exitCode, text: text.replaceAll(PADDING, "$1") };
   };
 
   for (const { path, words } of DATA_COMMANDS) {

@@ -84,8 +84,9 @@ test("a quarantined node that has won an election sends no snapshot", () =>
     await world.node(odd).integrity.quarantine(REASON);
     const { lastIndex } = world.node(other).raft.core;
     world.kill(other);
-    const { log } = world.node(odd).raft.core.state;
-    await world.until(async () => (await kv.put("late", 1)) && log.baseIndex > lastIndex + 5);
+    const isCut = (name: string): boolean =>
+      world.node(name).raft.core.state.log.baseIndex > lastIndex + 5;
+    await world.until(async () => (await kv.put("late", 1)) && isCut(odd) && isCut(leader));
 
     world.kill(leader);
     await world.restart(other);
