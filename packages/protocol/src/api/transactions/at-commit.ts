@@ -255,8 +255,7 @@ export class NotedWrites implements Executor {
     try {
       return await inner.execute(end, { ...context, afterWrites: writes.length });
     } catch (error) {
-      if (isRolledBack(error)) await requireSuccess(unanswered);
-      throw error;
+      throw isRolledBack(error) ? await causeOf(error, unanswered) : error;
     }
   }
 }
@@ -264,6 +263,14 @@ export class NotedWrites implements Executor {
 /** Empties the list. It throws the failure of the earliest write, which has caused those of the others. */
 async function requireSuccess(answers: Promise<unknown>[]): Promise<void> {
   for (const answer of answers.splice(0)) await answer;
+}
+
+/** Returns why a commit was rolled back. A write that the rollback itself has ended is not the cause. */
+function causeOf(commitError: unknown, answers: Promise<unknown>[]): Promise<unknown> {
+  return requireSuccess(answers).then(
+    () => commitError,
+    (error: unknown) => (isKvsError(error, "TXN_ENDED") ? commitError : error),
+  );
 }
 
 /** Of the error of a commit. A write whose answer was lost always says that it is rolled back, which only the commit can know. */
