@@ -358,8 +358,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     this.#indexes.stopPacking();
     await this.#transactions.inFlight.idle();
     await this.#changes.idle(); // a transaction is in flight only until it is in that queue
-    const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper, this.#across];
-    await Promise.all(tasks.map((each) => each.stop()));
+    const tasks = [this.#expiry, this.#answers, this.#keeper, this.#across];
+    await Promise.all([...tasks.map((each) => each.stop()), this.#indexes.stop(reason)]);
     await this.#nameSweep?.stop();
     await this.leads.stop();
     await this.#rows.tokenSeals!.stop();

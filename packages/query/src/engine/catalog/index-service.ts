@@ -82,6 +82,7 @@ export class IndexService {
   readonly #quotas = new Map<number, StorageQuota>();
   #isPacking = true;
   #isStopped = false;
+  #stopReason: KvsError | undefined;
 
   /** @param isStoreReadOnly Whether no engine can write the store, so that no build goes on. */
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks, isStoreReadOnly: boolean) {
@@ -109,8 +110,10 @@ export class IndexService {
     for (const { packer } of this.#packers.values()) void packer.stop();
   }
 
-  async stop(): Promise<void> {
+  /** @param reason The error for those who still wait for an index. */
+  async stop(reason?: KvsError): Promise<void> {
     this.#isStopped = true;
+    this.#stopReason = reason;
     this.stopPacking();
     for (const wake of this.#waiting) wake();
     const packing = Array.from(this.#packers.values(), ({ packer }) => packer.task);
@@ -210,11 +213,7 @@ export class IndexService {
   ): Promise<boolean> {
     checkCollectionName(collection);
     const space = await this.#spaces.find(database, "collection", collection);
-    if (this.#isStopped) {
-      const message =
-        "the database is closed; the index will be built when the database is opened again";
-      throw new KvsError("TXN_CLOSED", message, { outcome: "none" });
-    }
+    this.#requireRunning();
     if (space === undefined) throw dropped();
     const { promise: changed, resolve } = Promise.withResolvers<void>();
     this.#waiting.add(resolve);
@@ -235,6 +234,13 @@ export class IndexService {
       this.#waiting.delete(resolve);
       kill?.removeEventListener("abort", resolve);
     }
+  }
+
+  #requireRunning(): void {
+    if (!this.#isStopped) return;
+    const message =
+      "the database is closed; the index will be built when the database is opened again";
+    throw this.#stopReason ?? new KvsError("TXN_CLOSED", message, { outcome: "none" });
   }
 
   #offerQuota(space: number, quota: StorageQuota | undefined): void {

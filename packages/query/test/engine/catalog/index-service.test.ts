@@ -1,4 +1,4 @@
-import { sleep, within } from "@kvs/env/internal";
+import { KvsError, sleep, within } from "@kvs/env/internal";
 import { expect, test } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../../indexes/fixture.ts";
@@ -59,3 +59,22 @@ test("$out fails with WAL_DISK_FULL instead of waiting for a stuck build in its 
       details: { index: "n_1" },
     });
   }));
+
+test("a transaction that waits for a new queue's index fails with the reason why its engine closes", async () => {
+  const reason = new KvsError("NOT_LEADER", "moved", { outcome: "none", retryable: true });
+  const codes = new Set<string>();
+
+  for (let turns = 0; turns < 12; turns++)
+    await withThings(newStorage(), async ({ database, engine, environment }) => {
+      const tx = await database.begin();
+      const adding = tx
+        .queue("mail")
+        .add({})
+        .catch(({ code }: KvsError) => codes.add(code));
+      for (let left = turns; left > 0; left--) await sleep(environment.clock, 0);
+      await engine.close(reason);
+      await adding;
+    });
+
+  expect([...codes]).toEqual(["NOT_LEADER"]);
+});
