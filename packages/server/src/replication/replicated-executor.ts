@@ -354,7 +354,13 @@ async function untilCaughtUpTo(replica: Replica, context: RequestContext): Promi
   const at = await replica.engine.past.versionOf(context);
   const { leadership } = replica;
   const { engine } = leadership;
-  await replica.engine.past.untilPassed(at, engine === undefined ? UNDECIDED_MS : 0);
+  const untilPassed = (): Promise<void> =>
+    replica.engine.past.untilPassed(at, engine === undefined ? UNDECIDED_MS : 0);
+  await untilPassed().catch(async (error: unknown) => {
+    if (!isKvsError(error, "MOMENT_IN_FUTURE")) throw error;
+    await replica.confirm(); // the leader's clock may be ahead of this node's
+    await untilPassed();
+  });
   if (engine !== undefined && engine.replica.version < at) {
     try {
       await leadership.require().untilDecided();

@@ -107,3 +107,21 @@ test("with a lead, every node reads the past by true dates, also under the next 
       for (const [value, date] of dates)
         expect(await (await app(name)).at(date).kv.get("step")).toBe(value);
   }));
+
+test("a follower reads at a version that it has yet to get from a leader with a fast clock", () =>
+  withNodes({ store: { historyMs: 24 * HOUR_MS } }, async (world) => {
+    const leader = await world.leader();
+    const cut = NAMES.find((name) => name !== leader)!;
+    const follower = await world.app(cut);
+    const { network } = world.simulation;
+    network.partition([[cut], NAMES.filter((name) => name !== cut)]);
+    world.simulation.host(leader).clock.jump(HOUR_MS);
+    const { version } = await (await world.app(leader)).kv.put("step", 1);
+
+    world.simulation.after(20, () => network.heal());
+
+    expect(await follower.at(version).kv.get("step")).toBe(1);
+    await expect(follower.at(version + 4096 * HOUR_MS).kv.get("step")).rejects.toMatchObject({
+      code: "MOMENT_IN_FUTURE",
+    });
+  }));
