@@ -60,7 +60,7 @@ export class TrueDates implements Workload {
         .at(new Date(dateMs))
         .collection<Dated>(COLLECTION)
         .get(_id)
-        .then((document) => document?.at !== undefined, unlessNotKept);
+        .then((document) => document?.at !== undefined, judgeRefusal);
     const wasSeen = found && (await readAt(Date.parse(found._timestamp)));
     const last = this.#time.read();
 
@@ -84,7 +84,10 @@ function judgeDate(name: string, dateMs: number, readings: readonly TimeReading[
   return [`${name} is ${date}, but the clocks showed ${from} to ${to}`];
 }
 
-function unlessNotKept(error: unknown): undefined {
+/** A date that the clock has shown is only in the future if the clock was set back, so that refusal is judged too. */
+function judgeRefusal(error: unknown): false | undefined {
+  if (isKvsError(error, "MOMENT_IN_FUTURE")) return false;
   const codes = ["HISTORY_OFF", "MOMENT_TOO_OLD", "MOMENT_AMBIGUOUS"] as const;
   if (!isKvsError(error, ...codes)) throw error;
+  return undefined;
 }
