@@ -77,11 +77,26 @@ export class TreeSplit {
       const frame = this.#writer.need(descent.pageAt(this.#level), descent.view);
       if (descent.isRoot(this.#level)) return this.#deepen(frame);
       const slot = this.#chooseSlot(descent.view, descent.probe);
-      if (slot < entryCount(descent.view)) this.#separator.choose(descent.view, slot);
-      else this.#separator.chooseAfter(descent.view, descent.probe);
-      if (this.#split(frame, slot)) return;
+      if (this.#split(frame, this.#separate(slot))) return;
       this.begin(descent.probe, this.#level + 1);
     }
+  }
+
+  /**
+   * Chooses the separator before `slot`, and returns the first slot of the right half. A leaf that
+   * keeps all its rows may lack room for its longer prefix, because short keys do not shrink with
+   * it. It then gives up its last row, which frees more than the prefix can take.
+   */
+  #separate(slot: number): number {
+    const { view, probe, low } = this.#descent;
+    if (slot === entryCount(view)) {
+      this.#separator.chooseAfter(view, probe);
+      const prefix = commonPrefix(low, this.#separator.fence);
+      if (this.#editor.canKeepFirst(view, slot, prefix)) return slot;
+      slot--;
+    }
+    this.#separator.choose(view, slot);
+    return slot;
   }
 
   /** Returns false, with nothing changed, if the parent has no room. */

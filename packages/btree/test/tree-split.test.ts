@@ -126,3 +126,15 @@ test("keys that come in order fill their pages also before other keys, and betwe
   const used = pages.reduce((sum, id) => sum + look(tree, id, usedBytes), 0);
   expect(used / pages.length / 4008).toBeGreaterThan(0.6);
 });
+
+test("a full leaf of short keys is split if its longer prefix would not fit", async () => {
+  // Such keys lie in their entries' heads, so a prefix saves nothing in the cells.
+  for (let length = 930; length < 950; length++) {
+    const tree = new TestTree(new MemoryPages());
+    for (let at = 0; at < 16; at++)
+      tree.insert(Uint8Array.of(7, 7, 7, at), 1, new Uint8Array(at % 4 === 0 ? length : 1000));
+
+    expect(tree.rows()).toHaveLength(16);
+    await tree.check();
+  }
+});
