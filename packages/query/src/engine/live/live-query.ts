@@ -65,6 +65,8 @@ import { comparePlaces } from "./result-order.ts";
 
 /** A query pauses so many times as long as its latest run has taken, so that it runs for a fifth of the time at most. */
 const PAUSE_FACTOR = 4;
+/** A run that a stalled disk or a frozen process has held up says nothing about its cost. */
+const PAUSE_MS_MAX = 20_000;
 /** The least pause of a query that runs again for each change. */
 const RERUN_PAUSE_MS = 50;
 /** A query with a time limit does not begin its first run once it has had no poll for so long. */
@@ -429,7 +431,7 @@ export class LiveQuery extends ManyFields {
     throwIfCanceled(this.closed);
     const endMs = clock.monotonicMs();
     // The first run is often followed at once by the creation of the collection.
-    const restMs = isFirst ? 0 : PAUSE_FACTOR * (endMs - startMs);
+    const restMs = isFirst ? 0 : Math.min(PAUSE_FACTOR * (endMs - startMs), PAUSE_MS_MAX);
     this.#nextRunMs = endMs + Math.max(restMs, result.order === undefined ? RERUN_PAUSE_MS : 0);
     await this.#catchUp(result);
   }

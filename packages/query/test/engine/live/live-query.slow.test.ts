@@ -153,6 +153,25 @@ test("a query pauses four times as long as its last run, and shows its former re
     expect(engine.liveFigures().reruns).toBe(2);
   }));
 
+test("after a run that a stalled disk has held up, a query pauses for at most 20 seconds", () =>
+  withWorld(async (world) => {
+    const { c, pause, slowRuns, follow } = world;
+    slowRuns(1000);
+    const reader = await follow(NUMBERED);
+    // A query that nobody polls is closed.
+    const pollFor = async (seconds: number): Promise<void> => {
+      for (let left = seconds; left > 0; left--) await pause(1000).then(() => reader.poll());
+    };
+    await forceSlowRun(world, 60_000);
+    await pollFor(61);
+
+    await c.createIndex({ other: 1 });
+    await c.insertOne({ _id: 1, n: 1 });
+    await pollFor(21);
+
+    expect(reader.ids).toEqual([1]);
+  }));
+
 test.for<RequestContext>([{}, { claims: {} }])(
   "a run that exceeds its time limit closes the query, and a faster one does not (%j)",
   (context) =>
