@@ -20,6 +20,7 @@ import {
   readFrames,
   wholeCopy,
 } from "../../src/copies/hot-copy-format.ts";
+import { installCopy, restoreCopy } from "../../src/copies/restore-copy.ts";
 import { dataKeysOf } from "../../src/keys/key-ring.ts";
 import { copyOf, inPieces, restoreInto } from "../copy-fixture.ts";
 import { codeIs, contentOf, newStorage, put, withStore } from "../fixture.ts";
@@ -203,4 +204,16 @@ test("a copy that comes over a network is passed on as it is, and is none before
   for (const cut of [withoutEnd, whole.subarray(0, -1), whole.subarray(0, 0)]) {
     await expect(copyOf(wholeCopy(inPieces(cut)))).rejects.toEqual(codeIs("TXN_DAMAGED_COPY"));
   }
+});
+
+test("restoreCopy notes a rollback, and installCopy does not", async () => {
+  const copy = await withStore(newStorage(), (store) => copyOf(store.hotCopy()));
+
+  const names = await new InstantWorld(newStorage(2)).run(async (environment) => {
+    await restoreCopy(environment, inPieces(copy), "restored");
+    await installCopy(environment, inPieces(copy), "installed");
+    return Promise.all(["restored", "installed"].map((path) => environment.disk.list(path)));
+  });
+
+  expect(names.map((each) => each.includes("rollback"))).toEqual([true, false]);
 });

@@ -176,3 +176,12 @@ test("without batches, the rows of the time in question give names, catalogs, do
     'put "k"',
   ]);
 });
+
+test("a collection's creation is described once, although several first writes store its name", async () => {
+  const { changes } = await describe(
+    async () => undefined,
+    (db) => Promise.all([1, 2, 3].map((_id) => db.collection("c").insert({ _id }))),
+  );
+
+  expect(lines(changes)).toEqual(["create c", "put c 1", "put c 2", "put c 3"]);
+});
