@@ -7,7 +7,7 @@ import {
   isEncodedObject,
   toPlain,
 } from "@kvs/codec/internal";
-import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
+import { KvsError, ManyFields, type TestHooks, isKvsError, sleep } from "@kvs/env";
 import {
   type Answers,
   type CollectionChanges,
@@ -58,7 +58,7 @@ const CREATORS_MAX = 1000;
 const DROP_LOOK_MS = 20;
 
 /** Creates and drops the indexes of all collections of a store, and has them kept up. */
-export class IndexService {
+export class IndexService extends ManyFields {
   readonly #rows: RowStore;
   readonly #spaces: SpaceList;
   readonly #catalogs: Catalogs;
@@ -86,6 +86,7 @@ export class IndexService {
 
   /** @param isStoreReadOnly Whether no engine can write the store, so that no build goes on. */
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks, isStoreReadOnly: boolean) {
+    super();
     this.#hooks = hooks;
     this.#isStoreReadOnly = isStoreReadOnly;
     this.#expiry = new ExpirySchedule(rows);
