@@ -67,7 +67,7 @@ export function readJob(key: Uint8Array, before: Uint8Array): StoredJob {
  */
 export function postponedRunAt({ commitRunAt }: JobMembers, rows: RowStore): Date | undefined {
   const isAhead = isDate(commitRunAt) && commitRunAt.getTime() > rows.calendarMs();
-  return isAhead && rows.calendar!.leadMs() === 0 ? commitRunAt : undefined;
+  return isAhead && rows.leadMs() === 0 ? commitRunAt : undefined;
 }
 
 export function encodeJob(

@@ -68,7 +68,7 @@ async function redate(
   if (corrected.runAt === runAt) return;
   const commitRunAt = isSchedule
     ? correctedRunAt(job.members, laterOf(runAt, job.members), rows.nowMs(), rows.timeZones)
-    : toDate(corrected.runAt.getTime() + Math.floor(rows.calendar!.leadMs()));
+    : toDate(corrected.runAt.getTime() + Math.floor(rows.leadMs()));
   const members = { ...job.members, ...corrected, commitRunAt };
   const document = encodeJob(members, job.data, isSchedule ? "schedule" : "job");
   const evaluate = async (): Promise<Evaluation> => {
