@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { assert } from "@kvs/env/internal";
 import { cpuMicrosOf, mainThreadMicrosOf } from "./cpu.ts";
 import { LatencyRecorder } from "./latency.ts";
@@ -103,6 +104,31 @@ export async function runAtRate(
       if (failures.length > 0) throw failures[0];
     },
   );
+}
+
+/** How often {@link offerAtRate} asks whether it is over, however low the rate. */
+const OFFER_PAUSE_MS_MAX = 20;
+
+/**
+ * Open loop that leaves the operations' results to the caller. It sleeps between operations,
+ * where {@link runAtRate} spins, so it leaves the cores to the subject but can be 1 ms late.
+ *
+ * @param begin Starts an operation. `dueMs` is the moment at which it was meant to begin.
+ */
+export async function offerAtRate(
+  ratePerS: number,
+  isOver: () => boolean,
+  begin: (index: number, dueMs: number) => void,
+): Promise<void> {
+  const startMs = performance.now();
+  const dueMsOf = (index: number): number =>
+    ratePerS === 0 ? Infinity : startMs + (1000 * index) / ratePerS;
+  let index = 0;
+  while (!isOver()) {
+    const nowMs = performance.now();
+    for (; dueMsOf(index) <= nowMs; index++) begin(index, dueMsOf(index));
+    await sleep(Math.min(OFFER_PAUSE_MS_MAX, Math.max(1, dueMsOf(index) - performance.now())));
+  }
 }
 
 /**

@@ -1,6 +1,8 @@
 /** What each row measures, for `pnpm bench SUITE --list`. */
 import { BEST_CASES } from "./best-cases.ts";
 import { SIZED_LENGTHS } from "./measures/space.ts";
+import { CONTENDED_KINDS, OVERLOAD_KINDS } from "./overload/kinds.ts";
+import { type Kind } from "./overload/workload.ts";
 import { rowIdsOf } from "./runner.ts";
 import { type Suite } from "./suite.ts";
 import { QUERIES } from "./suites/queries.ts";
@@ -38,16 +40,27 @@ function stressRows(name: string, situation: string): Record<string, string> {
   return prefixed(`stress.${name}.`, rows, `20 writes a second while ${situation}: `);
 }
 
-function overloadRows(kind: string): Record<string, string> {
-  const rows = {
-    "of-peak": "the rate that succeeds, as a share of the peak",
-    "recovery-ms": "time until latency is normal again",
-  };
-  return prefixed(
-    `stress.overload-${kind}.`,
-    rows,
-    `a minute of ${kind} at three times the peak rate: `,
+function overloadRows(
+  prefix: string,
+  kinds: Readonly<Record<string, Kind>>,
+  servers: string,
+): Record<string, string> {
+  const rows = Object.entries(kinds).map(([name, { description, recovery }]) =>
+    prefixed(
+      `stress.${prefix}-${name}.`,
+      {
+        peak: "the peak rate, measured before in a closed loop",
+        "of-peak": "the rate that succeeds, as a share of the peak",
+        applied: "the rate of writes that are applied",
+        "bystander-p99-ms": "the 99th percentile of another process's puts of an unrelated key",
+        "unknown-outcomes": "calls with an unknown outcome",
+        terms: "terms, of which 1 means no election",
+        "recovery-ms": `time until latency is normal again, once the load has fallen to ${100 * recovery.loadShare} % of the peak`,
+      },
+      `a minute of ${description} at three times the peak rate, on ${servers}: `,
+    ),
   );
+  return Object.fromEntries(rows.flatMap((each) => Object.entries(each)));
 }
 
 function growthRows(name: string, work: string): Record<string, string> {
@@ -431,9 +444,8 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     },
     "an import and 9,000 increments on nodes with a quarter of a core (needs root, for cgroups): ",
   ),
-  ...overloadRows("puts"),
-  ...overloadRows("scans"),
-  ...overloadRows("updates"),
+  ...overloadRows("overload", OVERLOAD_KINDS, "one node"),
+  ...overloadRows("cluster-overload", CONTENDED_KINDS, "three nodes"),
   ...prefixed(
     "stress.hot-document.",
     {

@@ -6,9 +6,10 @@ import {
   runHotTransactions,
   runSortedClaims,
 } from "../measures/hot-document.ts";
-import { type OverloadKind, measureOverload } from "../measures/overload.ts";
+import { type OverloadResult, measureOverload } from "../measures/overload.ts";
 import { runStarvedNodes, whyNoCpuLimit } from "../measures/starved-nodes.ts";
 import { type StressResult, runPauses, runSlowDisks, runSlowFailover } from "../measures/stress.ts";
+import { CONTENDED_KINDS, OVERLOAD_KINDS, type OverloadKind } from "../overload/kinds.ts";
 import {
   type StressedCluster,
   startEtcd,
@@ -42,6 +43,24 @@ const TERMS: Figure<{ readonly terms: number }> = {
   better: "less",
   read: (result) => result.terms,
 };
+const UNKNOWN_OUTCOMES: Figure<{ readonly unknownOutcomes: number }> = {
+  name: "unknown-outcomes",
+  unit: "1",
+  better: "less",
+  read: (result) => result.unknownOutcomes,
+};
+const OF_OVERLOAD: readonly Figure<OverloadResult>[] = [
+  rate("peak", (result) => result.peakPerS),
+  { name: "of-peak", unit: "%", better: "more", read: (result) => 100 * result.successShare },
+  {
+    name: "bystander-p99-ms",
+    unit: "ms",
+    better: "less",
+    read: (result) => result.bystander.p99Ms,
+  },
+  UNKNOWN_OUTCOMES,
+  { name: "recovery-ms", unit: "ms", better: "less", read: (result) => result.recoveryMs },
+];
 const OF_WRITES: readonly Figure<StressResult>[] = [
   SUCCEEDED,
   TERMS,
@@ -69,14 +88,10 @@ export const stressSuite: Suite = {
     ...rowsOf("quarter-core", { kvs: { start: runStarvedNodes, whyNot: whyNoCpuLimit } }, [
       SUCCEEDED,
       TERMS,
-      {
-        name: "unknown-outcomes",
-        unit: "1",
-        better: "less",
-        read: (result) => result.unknownOutcomes,
-      },
+      UNKNOWN_OUTCOMES,
     ]),
-    ...(["puts", "scans", "updates"] as const).flatMap(overloadRows),
+    ...Object.keys(OVERLOAD_KINDS).flatMap((kind) => overloadRows(kind as OverloadKind, 1)),
+    ...Object.keys(CONTENDED_KINDS).flatMap((kind) => overloadRows(kind as OverloadKind, 3)),
     ...hotDocumentRows(),
   ],
 };
@@ -85,13 +100,13 @@ function minutes(count: number, { isQuick }: RunContext): number {
   return isQuick ? 1000 : Math.round(count * 60_000);
 }
 
-function overloadRows(kind: OverloadKind): Measure[] {
-  const start = (context: RunContext, folder: string): ReturnType<typeof measureOverload> =>
-    measureOverload(kind, minutes(1, context), folder);
-  return rowsOf(`overload-${kind}`, { kvs: { start } }, [
-    { name: "of-peak", unit: "%", better: "more", read: (result) => 100 * result.successShare },
-    { name: "recovery-ms", unit: "ms", better: "less", read: (result) => result.recoveryMs },
-  ]);
+function overloadRows(kind: OverloadKind, nodes: 1 | 3): Measure[] {
+  const start = (context: RunContext, folder: string): Promise<OverloadResult> =>
+    measureOverload(kind, { folder, nodes, durationMs: minutes(1, context) });
+  const figures = [...OF_OVERLOAD];
+  if (kind === "conditional-put") figures.push(rate("applied", (result) => result.appliedPerS));
+  if (nodes === 3) figures.push(TERMS);
+  return rowsOf(`${nodes === 3 ? "cluster-" : ""}overload-${kind}`, { kvs: { start } }, figures);
 }
 
 function hotDocumentRows(): Measure[] {
