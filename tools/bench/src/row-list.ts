@@ -268,6 +268,12 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   "live.put": "durable inserts into a collection with 1,000 live queries that they do not match",
   "live.lag-p99-ms":
     "time from the answer of a write until each of 1,000 subscribers of one query has it",
+  "live.put-beside-feeds":
+    "the server's CPU time at 1,000 puts a second beside 10,000 idle feeds of other keys, divided by that beside one feed",
+  "live.feed-changes":
+    "changes delivered to 10,000 feeds, each of its own key, while 64 callers put those keys",
+  "live.feed-fan-out-ms":
+    "median time from sending a put until the last of 1,000 feeds of its key has the change",
   "live.takeover-ms":
     "time from kill -9 of a shared folder's owner until a joined process has written",
   ...prefixed("rules.", {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { hasProc } from "../../toolchain/process-stat.ts";
 import { mainThreadMicrosOf } from "../src/cpu.ts";
-import { runAtRate, runCallers, runOnce, runSlices } from "../src/load.ts";
+import { offerAtRate, runAtRate, runCallers, runOnce, runSlices } from "../src/load.ts";
 
 function turns(count: number): Promise<void> {
   return new Promise((resolve) => {
@@ -96,4 +96,17 @@ test.runIf(hasProc)("a sample of a process has its main thread's share", async (
 
   expect((await runCallers(1, 1, work, process.pid)).mainPercent).toBeGreaterThan(0);
   expect(await runCallers(1, 1, async () => undefined)).not.toHaveProperty("mainPercent");
+});
+
+test("offerAtRate begins operations in order, and none before it is due", async () => {
+  const begun: { index: number; lateMs: number }[] = [];
+
+  await offerAtRate(
+    2000,
+    () => begun.length >= 20,
+    (index, dueMs) => void begun.push({ index, lateMs: performance.now() - dueMs }),
+  );
+
+  expect(begun.map(({ index }) => index)).toEqual([...begun.keys()]);
+  expect(begun.filter(({ lateMs }) => lateMs < 0)).toEqual([]);
 });

@@ -1,5 +1,5 @@
 // One client of etcd with as many callers as it is asked for. Each line of standard input asks for a
-// sample and is answered by a line; both are JSON. The other end is etcd-server.ts.
+// sample and is answered by a line; both are JSON. The other end is etcd-client.ts.
 package main
 
 import (
@@ -19,12 +19,18 @@ import (
 )
 
 type request struct {
-	Operation  string `json:"operation"` // get or put
+	Operation  string `json:"operation"` // get, put, feed-rate or feed-lag
 	Callers    int    `json:"callers"`
 	Operations int64  `json:"operations"`
 	Keys       int64  `json:"keys"`
 	Stride     int64  `json:"stride"` // from one key to the next
 	Value      string `json:"value"`
+
+	// For the samples with watchers; see FeedLoad in kvs-feeds.ts.
+	Feeds       int64 `json:"feeds"`
+	Connections int64 `json:"connections"`
+	SettleMs    int64 `json:"settleMs"`
+	PauseMs     int64 `json:"pauseMs"`
 }
 
 type answer struct {
@@ -34,19 +40,28 @@ type answer struct {
 }
 
 func main() {
+	client := connect()
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Scan() {
+		var asked request
+		check(json.Unmarshal(lines.Bytes(), &asked))
+		sample := takeSample
+		if asked.Feeds > 0 {
+			sample = sampleFeeds
+		}
+		text, err := json.Marshal(sample(client, asked))
+		check(err)
+		fmt.Println(string(text))
+	}
+}
+
+func connect() *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints:   strings.Split(os.Args[1], ","),
 		DialTimeout: 10 * time.Second,
 	})
 	check(err)
-	lines := bufio.NewScanner(os.Stdin)
-	for lines.Scan() {
-		var asked request
-		check(json.Unmarshal(lines.Bytes(), &asked))
-		text, err := json.Marshal(takeSample(client, asked))
-		check(err)
-		fmt.Println(string(text))
-	}
+	return client
 }
 
 // Closed loop: each caller waits for its answer before it asks again.

@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { ensureFile, ensureProgram } from "../debian.ts";
 import { endChild, startChild } from "./child-process.ts";
-import { GRPC_QUIET } from "./etcd-cluster.ts";
+import { type EtcdCluster, GRPC_QUIET } from "./etcd-cluster.ts";
+import type { FeedLoad } from "./kvs-feeds.ts";
 
-const SOURCE = join(import.meta.dirname, "etcd-client.go");
+const SOURCES = ["etcd-client.go", "etcd-feeds.go"].map((name) => join(import.meta.dirname, name));
 /** Where Debian puts libraries of Go, and the one that is needed. */
 const LIBRARIES = "/usr/share/gocode";
 const LIBRARY = join(LIBRARIES, "src/go.etcd.io/etcd/clientv3");
@@ -46,7 +47,7 @@ export class EtcdClient {
   }
 
   /** Has a sample taken; one at a time. @throws Error if the client ended instead. */
-  async sample(request: EtcdRequest): Promise<EtcdAnswer> {
+  async sample(request: EtcdRequest | FeedLoad): Promise<EtcdAnswer> {
     this.#process.stdin!.write(`${JSON.stringify(request)}\n`);
     const line = await this.#answers.next();
     if (line.done === true) throw new Error("the client of etcd ended without an answer");
@@ -68,11 +69,16 @@ export function buildEtcdClient(program: string): string | undefined {
   if (existsSync(program)) return undefined;
   const missing = ensureProgram("go", "golang-go") ?? ensureFile(LIBRARY, "golang-etcd-server-dev");
   if (missing !== undefined) return missing;
-  const built = spawnSync("go", ["build", "-o", program, SOURCE], {
+  const built = spawnSync("go", ["build", "-o", program, ...SOURCES], {
     env: { ...process.env, GO111MODULE: "off", GOPATH: LIBRARIES },
     timeout: BUILD_TIMEOUT_MS,
     encoding: "utf8",
   });
   if (built.status === 0) return undefined;
   return `etcd's client in Go could not be built: ${built.stderr.trim().split("\n").at(-1) ?? ""}`;
+}
+
+/** The note of a row that is measured with this client. */
+export function etcdNote({ version }: EtcdCluster): string {
+  return `etcd ${version}, the newest that this Debian has, with its client in Go`;
 }

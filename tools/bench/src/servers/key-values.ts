@@ -10,7 +10,7 @@ import { type Sample } from "../sample.ts";
 import { keyTextOf } from "../stores/sample-pairs.ts";
 import { type Subject } from "../subjects.ts";
 import { type RunContext } from "../suite.ts";
-import { EtcdClient, buildEtcdClient } from "./etcd-client.ts";
+import { EtcdClient, buildEtcdClient, etcdNote } from "./etcd-client.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
 import { builtFile } from "@kvs/chaos-tool/built-package";
 import { KvsCluster, leaderOf } from "./kvs-cluster.ts";
@@ -326,7 +326,7 @@ async function startEtcd(
   if (typeof cluster === "string") return cluster;
   const client = new EtcdClient(program, cluster.endpoints);
   return {
-    note: `etcd ${cluster.version}, the newest that this Debian has, with its client in Go`,
+    note: etcdNote(cluster),
     run: async ({ operation, ...load }) => {
       if (operation === "increment") throw new Error("etcd has no increment");
       const answer = await client.sample({

@@ -1,11 +1,13 @@
 import { join } from "node:path";
+import { feedMeasures } from "../measures/feeds.ts";
 import { takeover } from "../measures/takeover.ts";
 import { CLOSE_PAIRS, Site, TOP_TEN, playerOf } from "../servers/live-site.ts";
 import { type Contender, type Measure, type Suite } from "../suite.ts";
 
 export const liveSuite: Suite = {
   name: "live",
-  description: "the cost and the lag of live queries; the takeover of a shared folder",
+  description:
+    "the cost and the lag of live queries and change feeds; the takeover of a shared folder",
   measures: [
     {
       id: "live.put.64",
@@ -15,6 +17,7 @@ export const liveSuite: Suite = {
       peers: [{ name: "plain", ...inserts(false) }],
     },
     lag(),
+    ...feedMeasures(),
     takeover(),
   ],
 };
