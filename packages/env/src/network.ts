@@ -407,6 +407,11 @@ export interface HttpRequest {
    * the request must not be executed.
    */
   readonly unreadBody?: UnreadBody;
+  /**
+   * Fires if the client closes its connection before the handler has responded. The requests of a
+   * connection may share the signal, so a handler must remove its listeners.
+   */
+  readonly signal?: CancelSignal | undefined;
   readonly remote: { readonly host: string; readonly port: number };
   readonly identity: PeerIdentity | undefined;
   /** Whether the request came over TLS. */
@@ -493,6 +498,8 @@ export interface HttpRequestOptions {
   readonly tls?: ClientTls;
   /** How long to wait for the whole response. Default: 5,000. */
   readonly timeoutMs?: number;
+  /** Cancels the request, as a timeout would, and closes its connection. */
+  readonly signal?: CancelSignal | undefined;
   /** The maximum size of the response's body. Default: `HTTP_BODY_MAX_BYTES`. */
   readonly maxBodyBytes?: number;
 }

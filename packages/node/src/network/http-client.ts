@@ -1,4 +1,5 @@
 import {
+  type CancelSignal,
   HTTP_BODY_MAX_BYTES,
   type HttpRequestOptions,
   type HttpResponse,
@@ -56,6 +57,7 @@ class Exchange {
   #isConnected = false;
   #isSettled = false;
   #timer: NodeJS.Timeout | undefined;
+  #signal: CancelSignal | undefined;
 
   constructor(url: string, maxBodyBytes: number, settle: Settle) {
     this.#url = url;
@@ -87,10 +89,19 @@ class Exchange {
     });
     request.on("error", (error) => this.#failBy(error));
     request.on("response", (response) => this.#read(response));
-    const timeoutMs = options.timeoutMs ?? REQUEST_TIMEOUT_MS;
-    this.#timer = setTimeout(() => this.#fail("NET_TIMEOUT", undefined), timeoutMs);
-    request.end(options.body);
+    this.#send(request, options);
   }
+
+  #send(request: http.ClientRequest, options: HttpRequestOptions): void {
+    const timeoutMs = options.timeoutMs ?? REQUEST_TIMEOUT_MS;
+    this.#timer = setTimeout(this.#timeOut, timeoutMs);
+    this.#signal = options.signal;
+    this.#signal?.addEventListener("abort", this.#timeOut);
+    if (this.#signal?.aborted === true) this.#timeOut();
+    else request.end(options.body);
+  }
+
+  readonly #timeOut = (): void => this.#fail("NET_TIMEOUT", undefined);
 
   #read(response: http.IncomingMessage): void {
     const chunks: Uint8Array[] = [];
@@ -132,6 +143,7 @@ class Exchange {
     const isFirst = !this.#isSettled;
     this.#isSettled = true;
     clearTimeout(this.#timer);
+    this.#signal?.removeEventListener("abort", this.#timeOut);
     return isFirst;
   }
 

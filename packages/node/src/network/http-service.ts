@@ -25,6 +25,7 @@ import { type Answer, type Refusal } from "./port-gate.ts";
 import { setImmediate } from "../real-timers.ts";
 import { NO_BODY, type ReadBody, RequestBodies, arrivedBody } from "./request-bodies.ts";
 import { type SocketPeer, peerOf } from "./socket-peer.ts";
+import { SocketWatch } from "./socket-watch.ts";
 import { printable } from "../tls/tls-problem.ts";
 import { UnreadAnswers } from "./unread-answers.ts";
 
@@ -164,6 +165,8 @@ export class HttpService {
   }
 
   async #answer(handler: HttpHandler, request: HttpRequest, to: ServerResponse): Promise<void> {
+    const watch = SocketWatch.of(to.req.socket);
+    watch.add(to);
     try {
       const response = await handler(request);
       // A stream may last for days, so it does not count among the requests. Its handler bounds how many there are.
@@ -175,6 +178,8 @@ export class HttpService {
       const answer = failedAnswer(this.#trace, request, error);
       if (to.headersSent) to.destroy();
       else write(to, answer);
+    } finally {
+      watch.delete(to);
     }
   }
 
@@ -272,6 +277,7 @@ function requestOf(message: IncomingMessage, body: Uint8Array): HttpRequest {
     remote: peer.remote,
     identity: peer.identity,
     isEncrypted: peer.isEncrypted,
+    signal: SocketWatch.of(message.socket).signal,
   };
 }
 

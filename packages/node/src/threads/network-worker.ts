@@ -113,7 +113,12 @@ class NetworkWorker implements WorkerCalls {
   }
 
   async #answer(number: number, request: HttpRequest): Promise<HttpResponse> {
-    const response = await this.#channel.ask("http", number, request);
+    const { signal } = request;
+    const id = ++this.#idCount;
+    const cancel = (): void => this.#channel.tell("cancelHttp", id);
+    signal?.addEventListener("abort", cancel);
+    const response = await this.#channel.ask("http", number, id, { ...request, signal: undefined });
+    signal?.removeEventListener("abort", cancel);
     const { streamNumber } = response;
     if (streamNumber === undefined) return response;
     const next = async (): Promise<Uint8Array | undefined> => {

@@ -40,7 +40,9 @@ export interface MainCalls {
     arrival: Arrival,
     headers: ReadonlyMap<string, string>,
   ): Answer<Verdict>;
-  http(listener: number, request: HttpRequest): Promise<RelayedResponse>;
+  /** The request comes without its signal. `cancelHttp` fires that, by the request's `id`. */
+  http(listener: number, id: number, request: HttpRequest): Promise<RelayedResponse>;
+  cancelHttp(id: number): void;
   /** As `HttpBodyStream.next`; `failed` if that has thrown. */
   nextPart(stream: number): Promise<Uint8Array | undefined | "failed">;
   closeStream(stream: number): void;

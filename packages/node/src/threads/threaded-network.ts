@@ -10,6 +10,7 @@
  * Figures and alternatives: docs/decisions/0101-a-thread-for-the-network.md.
  */
 import {
+  CancelSource,
   type HttpBodyStream,
   type HttpRequest,
   KvsError,
@@ -67,6 +68,8 @@ export class ThreadedNetwork extends WsNetwork {
   /** The bodies that the network thread is sending, by their numbers. */
   readonly #streams = new Map<number, HttpBodyStream>();
   #streamCount = 0;
+  /** Cancels the HTTP requests that are being handled, by their ids. */
+  readonly #requests = new Map<number, CancelSource>();
   /** Absent once the thread has failed. */
   #worker: Worker | undefined;
   #channel!: ThreadChannel<MainCalls, WorkerCalls>;
@@ -190,7 +193,8 @@ export class ThreadedNetwork extends WsNetwork {
         const port = this.#ports.get(number);
         return port ? gateOf(port.options).handshake(...asked) : { status: "404 Not Found" };
       },
-      http: (number, request) => this.#answer(this.#ports.get(number), request),
+      http: (number, id, request) => this.#answer(this.#ports.get(number), id, request),
+      cancelHttp: (id) => this.#requests.get(id)?.cancel(),
       nextPart: (stream) => this.#nextPart(stream),
       closeStream: (stream) => {
         this.#streams.get(stream)!.close();
@@ -215,10 +219,19 @@ export class ThreadedNetwork extends WsNetwork {
     return release !== undefined;
   }
 
-  async #answer(port: Port | undefined, request: HttpRequest): Promise<RelayedResponse> {
+  async #answer(
+    port: Port | undefined,
+    id: number,
+    request: HttpRequest,
+  ): Promise<RelayedResponse> {
     if (port === undefined) return { status: 503 };
+    const gone = new CancelSource();
+    this.#requests.set(id, gone);
     try {
-      const response = await (port.options as ListenOptions).http!(request);
+      const response = await (port.options as ListenOptions).http!({
+        ...request,
+        signal: gone.signal,
+      });
       const { stream, onSent, ...head } = response;
       if (stream === undefined) {
         if (onSent === undefined || head.body === undefined) return head;
@@ -231,6 +244,8 @@ export class ThreadedNetwork extends WsNetwork {
       return { ...head, streamNumber: this.#streamCount };
     } catch (error) {
       return failedAnswer(this.#trace, request, error);
+    } finally {
+      this.#requests.delete(id);
     }
   }
 

@@ -287,3 +287,21 @@ test("the requests of one socket leave places to those of others", async () => {
   held.resolve();
   expect([status, heldCount]).toEqual([200, 768]);
 });
+
+test("a client that only half-closes its socket is probed once, and gets its response", async () => {
+  const probed = Promise.withResolvers<void>();
+  const { port } = await serve(async ({ signal }) => {
+    await probed.promise;
+    return { status: signal!.aborted ? 499 : 204 };
+  });
+  const socket = connectTcp(port, "127.0.0.1").end("GET / HTTP/1.1\r\nHost: h\r\n\r\n");
+  let received = "";
+
+  socket.on("data", (piece) => {
+    received += String(piece);
+    probed.resolve();
+  });
+  await once(socket, "close");
+
+  expect(received.match(/HTTP\/1.1 \d+/g)).toEqual(["HTTP/1.1 100", "HTTP/1.1 204"]);
+});

@@ -1,4 +1,5 @@
 import {
+  CancelSource,
   HTTP_BODY_MAX_BYTES,
   type HttpBodyStream,
   type HttpRequest,
@@ -10,8 +11,31 @@ import { listenAt, type NetworkCase, type NetworkSubject, numberedFrame } from "
 
 /** The promises about plain HTTP. */
 export function httpCases(): NetworkCase[] {
-  return [...exchangeCases(), ...failureCases(), ...limitCases(), ...streamCases(), REUSE_CASE];
+  const cases = [...exchangeCases(), ...failureCases(), ...limitCases(), ...streamCases()];
+  return [...cases, REUSE_CASE, CANCEL_CASE];
 }
+
+const CANCEL_CASE: NetworkCase = {
+  name: "cancelling a request fires the signal that its handler got",
+  async run(subject) {
+    const caller = new CancelSource();
+    let isSignaled = false;
+    const handler = ({ signal }: HttpRequest): Promise<HttpResponse> =>
+      new Promise((resolve) => {
+        signal?.addEventListener("abort", () => {
+          isSignaled = true;
+          resolve({ status: 200 });
+        });
+        caller.cancel();
+      });
+    await withHttp(subject, handler, async (url) => {
+      await checkFails({ code: "NET_TIMEOUT", outcome: "unknown" }, () =>
+        subject.client.request(url, { signal: caller.signal, timeoutMs: 600_000 }),
+      );
+      await checkSoon(subject.clock, "the handler's signal fires", () => isSignaled);
+    });
+  },
+};
 
 const REUSE_CASE: NetworkCase = {
   name: "the body of a response may be overwritten once onSent is called",

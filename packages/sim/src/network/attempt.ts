@@ -39,6 +39,8 @@ export class Attempt<T> {
   /** The host that `url` names. */
   readonly host: string;
   readonly promise: Promise<T>;
+  /** Called if the attempt fails or times out, which closes its connection. */
+  onFailed: (() => void) | undefined;
   readonly #network: AttemptNetwork;
   readonly #timedOut: () => KvsError;
   #resolve!: (value: T) => void;
@@ -66,7 +68,9 @@ export class Attempt<T> {
     });
     this.#timeout = this.incarnation.after(options.timeoutMs * 1000, KIND_TIMEOUT, () => {
       this.#timeout = undefined;
-      if (this.#end()) this.#reject(options.timedOut());
+      if (!this.#end()) return;
+      this.#reject(options.timedOut());
+      this.onFailed?.();
     });
   }
 
@@ -109,6 +113,7 @@ export class Attempt<T> {
   fail(error: KvsError): void {
     if (!this.#end()) return;
     this.incarnation.after(0, KIND_SETTLE, () => this.#reject(error));
+    this.onFailed?.();
   }
 
   /** Makes the attempt time out as soon as the signal is set. */

@@ -1,5 +1,7 @@
 import { concatBytes } from "@kvs/codec/internal";
 import {
+  type CancelSignal,
+  CancelSource,
   type HttpBodyStream,
   type HttpRequest,
   type HttpRequestOptions,
@@ -9,6 +11,7 @@ import {
   type PeerIdentity,
   type Trace,
 } from "@kvs/env/internal";
+import { Scheduler } from "../scheduler.ts";
 import { hashBytes, hashText, type TraceHash } from "../trace-hash.ts";
 import { type Attempt } from "./attempt.ts";
 import { networkError } from "./network-error.ts";
@@ -16,6 +19,8 @@ import { type SimListener } from "./sim-listener.ts";
 
 /** Bytes of a request or a response besides its body, for bandwidth. */
 export const HTTP_HEADER_BYTES = 300;
+
+const KIND_HANG_UP = Scheduler.kind("network.hang-up");
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 const NO_BODY = new Uint8Array(0);
@@ -98,7 +103,10 @@ async function respond(
   arrival: HttpArrival,
   answer: (response: HttpResponse) => void,
 ): Promise<void> {
-  const { handler, request } = prepare(arrival);
+  const { attempt, listener } = arrival;
+  const gone = new CancelSource();
+  attempt.onFailed = () => void listener.incarnation.after(0, KIND_HANG_UP, () => gone.cancel());
+  const { handler, request } = prepare(arrival, gone.signal);
   if (handler === undefined) {
     answer({ status: request.body.length > HTTP_BODY_MAX_BYTES ? 413 : 404 });
     return;
@@ -112,10 +120,15 @@ async function respond(
       error: String(error),
     });
     answer({ status: 500 });
+  } finally {
+    attempt.onFailed = undefined;
   }
 }
 
-function prepare(arrival: HttpArrival): {
+function prepare(
+  arrival: HttpArrival,
+  signal: CancelSignal,
+): {
   readonly handler: ((request: HttpRequest) => HttpResponse | Promise<HttpResponse>) | undefined;
   readonly request: HttpRequest;
 } {
@@ -129,6 +142,7 @@ function prepare(arrival: HttpArrival): {
     remote: { host: attempt.incarnation.host.name, port: arrival.remotePort },
     identity: arrival.identity,
     isEncrypted: attempt.url.isSecure,
+    signal,
   };
   const isTooLarge = request.body.length > HTTP_BODY_MAX_BYTES;
   return { handler: isTooLarge ? undefined : listener.options.http, request };

@@ -98,6 +98,7 @@ export class NetworkPort implements Network {
     const target = this.#resolve(address, ["http", "https"]);
     if (!("url" in target)) return this.#reject(target);
     const attempt = this.#attempt<HttpResponse>(target, options.timeoutMs, "unknown");
+    if (options.signal !== undefined) attempt.timeOutOn(options.signal);
     const bytes = HTTP_HEADER_BYTES + (options.body?.length ?? 0);
     attempt.reach(bytes, (listener) => {
       const release = this.#admit(attempt, listener);
