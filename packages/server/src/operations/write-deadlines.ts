@@ -12,7 +12,7 @@ import {
   type RequestType,
   protocolError,
 } from "@kvs/protocol/internal";
-import { type Operation } from "./operation.ts";
+import { Operation } from "./operation.ts";
 
 /** A deadline within this time after a sweep may precede the next sweep, and needs the timer. */
 const HORIZON_MS = 500;
@@ -86,7 +86,8 @@ export class WriteDeadlines {
     }
     for (const wait of this.#deps.lockWaits()) {
       const { kill, deadlineMs } = wait.waiter.requester ?? {};
-      if (kill === undefined && isExpired(deadlineMs)) wait.end((error ??= writeTimeoutError()));
+      if (!(kill instanceof Operation) && isExpired(deadlineMs))
+        wait.end((error ??= writeTimeoutError()));
     }
     this.#dueMs = nowMs + HORIZON_MS;
     this.sweepBy(nextMs);

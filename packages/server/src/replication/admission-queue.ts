@@ -98,7 +98,7 @@ export class AdmissionQueue {
     const kill = requester?.kill;
     if (kill?.aborted === true) return listener.onFailed(kill.reason);
     const sinceMs = clock.monotonicMs();
-    const deadlineMs = (kill ?? requester)?.deadlineMs ?? Infinity;
+    const deadlineMs = (kill && "deadlineMs" in kill ? kill : requester)?.deadlineMs ?? Infinity;
     const onKill = (): void => this.#fail(waiter, kill!.reason);
     const waiter: Waiter = { commit, sinceMs, deadlineMs, onKill, timer: undefined };
     this.#waiters.add(waiter);
