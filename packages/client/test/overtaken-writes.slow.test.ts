@@ -1,9 +1,14 @@
 /** A write that has ended without effect is not made behind later writes when its client sends it again. */
-import { isKvsError } from "@kvs/env";
+import { type Environment, isKvsError } from "@kvs/env";
 import { describe, expect, test } from "vitest";
 import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
-import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
+import {
+  NODES,
+  type ReplicasOptions,
+  type ReplicatedWorld,
+  withReplicas,
+} from "./replicated-world.ts";
 
 const KNOBS = { buggify: false, link: { delayMinMs: 5, delayMeanMs: 0 } };
 /** Long enough for a write to be committed, and too short for the client to give up its connection. */
@@ -241,6 +246,23 @@ describe("a write whose first copy times out while its retry waits", () => {
   /** The server stops the first copy after 3,600 ms, and the retry after 4,000 ms. */
   const TIMEOUT_MS = 4000;
 
+  /** A node that notices the loss of a connection cancels the first copy before it times out. */
+  function missCloses(_name: string, environment: Environment): { environment: Environment } {
+    const { network } = environment;
+    const listen = network.listen.bind(network);
+    network.listen = (options) =>
+      listen({
+        ...options,
+        connection(connection) {
+          const start = connection.start.bind(connection);
+          if (connection.remote.host === "client")
+            connection.start = (handlers) => start({ ...handlers, closed: () => undefined });
+          options.connection(connection);
+        },
+      });
+    return { environment };
+  }
+
   /** The second call begins a second after the first. The locks are released after 3,700 ms. */
   async function afterFirstCopy(
     world: ReplicatedWorld,
@@ -278,7 +300,7 @@ describe("a write whose first copy times out while its retry waits", () => {
   ])("is executed after a later write of another key, if it names %s", (_, first) =>
     withPeople(async (__, world) => {
       expect(await afterFirstCopy(world, first, putOther)).toEqual(["ok", "ok"]);
-    }),
+    }, missCloses),
   );
 
   test("does not undo a later write of its key", () =>
@@ -287,6 +309,14 @@ describe("a write whose first copy times out while its retry waits", () => {
 
       expect(outcomes).toEqual(["WRITE_OVERTAKEN unknown", "ok"]);
       expect(await db.kv.get("old")).toBe(3);
+    }, missCloses));
+
+  test("keeps its place before a later write of its key, if the node cancels the first copies", () =>
+    withPeople(async (db, world) => {
+      const outcomes = await afterFirstCopy(world, put, (each) => each.kv.put("old", 3));
+
+      expect(outcomes).toEqual(["ok", "ok"]);
+      expect(await db.kv.get("old")).toBe(3);
     }));
 
   test("is not executed after any later write, if it has a filter", () =>
@@ -294,7 +324,7 @@ describe("a write whose first copy times out while its retry waits", () => {
       const outcomes = await afterFirstCopy(world, update({ name: "Ada" }), putOther);
 
       expect(outcomes).toEqual(["WRITE_OVERTAKEN unknown", "ok"]);
-    }));
+    }, missCloses));
 });
 
 test("the victim of a deadlock comes before a later write of its key", () =>
@@ -335,8 +365,9 @@ test("workers of one client that compete for jobs each get one", () =>
 
 function withPeople(
   body: (db: ConnectedDatabase, world: ReplicatedWorld) => Promise<void>,
+  nodeOf?: ReplicasOptions["nodeOf"],
 ): Promise<void> {
-  return withReplicas({ knobs: KNOBS }, async (world) => {
+  return withReplicas({ knobs: KNOBS, ...(nodeOf && { nodeOf }) }, async (world) => {
     await world.leader();
     await using db = await world.connect({ timeoutMs: 60_000 });
     await fill(db);

@@ -4,7 +4,7 @@ import {
   UnfitValue,
   parseIsoDate,
 } from "@kvs/codec/internal";
-import { type Environment, NOT_SAMPLED } from "@kvs/env/internal";
+import { type CancelSignal, type Environment, NOT_SAMPLED } from "@kvs/env/internal";
 import {
   type Collection,
   DEFAULT_DATABASE,
@@ -64,6 +64,8 @@ export class Call implements DatabaseExecutor {
   readonly #executor: Executor;
   readonly #at: number | undefined;
   #witness: TagWitness | undefined;
+  /** Whether a write outside a transaction has begun. A route must not stop between two commits. */
+  #hasWritten = false;
 
   /** @throws {KvsError} `BAD_OPTION`. */
   constructor(asked: Asked, database: DatabaseExecutor, transaction?: Executor) {
@@ -88,18 +90,26 @@ export class Call implements DatabaseExecutor {
   readonly execute: Executor["execute"] = (request, context) => {
     const { exchange } = this.asked;
     this.requireTime();
-    const { isLong, answer } = REQUEST_FORMATS[request.type];
+    const { isLong, answer, kind } = REQUEST_FORMATS[request.type];
+    const callerGone = this.#hasWritten ? undefined : exchange.callerGone;
+    this.#hasWritten ||= kind.isWrite && !this.isInTransaction;
     const own: RequestContext = {
       consistency: this.consistency,
       at: this.#at,
       witness: this.#witness,
       checkDefinition: this.checkDefinition,
       deadlineMs: answer.type === "batches" ? undefined : exchange.deadlineMs,
-      signal: isLong === true && answer.type !== "batches" ? exchange.signal : undefined,
+      signal: isLong === true && answer.type !== "batches" ? this.#signal : undefined,
+      callerGone,
       ...traceOf(exchange),
     };
     return this.#executor.execute(request, Object.assign(own, context, NOT_DECODED));
   };
+
+  get #signal(): CancelSignal {
+    const { exchange } = this.asked;
+    return this.#hasWritten ? exchange.timeout : exchange.signal;
+  }
 
   /** Has the database show the row of the next request to a witness. @param condition What a write demands of that row. */
   witness(of: "key" | "document", condition?: Condition): TagWitness {

@@ -194,24 +194,25 @@ export class Cursors {
   }
 }
 
-/** One step may be all of a query, such as a sort. It ends at the deadline of its request, soon after which the network hangs up. */
+/** One step may be all of a query, such as a sort. It ends with `HttpExchange.signal`. */
 export async function nextInTime<T>(
   batches: Batches<T>,
-  deadline: CancelSignal,
+  signal: CancelSignal,
   itemsMax: number,
   bytesMax: number,
 ): Promise<Batch<T>> {
   const end = (): void => void batches.close().catch(() => undefined);
-  deadline.addEventListener("abort", end);
+  signal.addEventListener("abort", end);
   try {
-    throwIfCanceled(deadline);
+    throwIfCanceled(signal);
     const batch = await batches.next(itemsMax, bytesMax);
-    throwIfCanceled(deadline); // a step that was closed may look like the last one
+    throwIfCanceled(signal); // a step that was closed may look like the last one
     return batch;
   } catch (error) {
-    throw deadline.aborted && isKvsError(error) ? tooLateForHttp() : error;
+    if (!signal.aborted || !isKvsError(error)) throw error;
+    throw isKvsError(signal.reason, "CANCELED") ? signal.reason : tooLateForHttp();
   } finally {
-    deadline.removeEventListener("abort", end);
+    signal.removeEventListener("abort", end);
   }
 }
 

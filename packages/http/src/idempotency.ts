@@ -12,6 +12,8 @@
  * 4. The answer is stored with a hash of its request, and is given to no other request.
  * 5. A kept answer passes no guard, and may show stored data. If its caller could read them, it needs that right again.
  *    If rules have shown them to a JWT, the same claims will do.
+ * 6. A copy whose caller has gone is rolled back and stores nothing, so its retry executes. The commit of the caller's own
+ *    transaction continues instead, because no retry could repeat that transaction.
  */
 import { decodeDocument, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec/internal";
 import {
@@ -20,6 +22,7 @@ import {
   hashesOf,
   isKvsError,
   sleep,
+  throwIfCanceled,
   withoutCode,
 } from "@kvs/env/internal";
 import {
@@ -115,6 +118,8 @@ class KeyedRequest {
 
   async #commit({ begin, run }: KeyedWrite): Promise<Reply> {
     const { clock, random } = this.#asked.services.environment;
+    const { exchange, parameters } = this.#asked;
+    const callerGone = parameters.has("transaction") ? undefined : exchange.callerGone;
     let transaction = await begin(undefined)!;
     for (let tries = 1; ; tries++) {
       try {
@@ -122,12 +127,13 @@ class KeyedRequest {
         const retryable = { ...this.#row, answer: this.#encode(reply) };
         await transaction.execute(
           { type: "commit" },
-          { retryable, ...traceOf(this.#asked.exchange) },
+          { retryable, callerGone, ...traceOf(exchange) },
         );
         return reply;
       } catch (error) {
         await rollBack(transaction);
-        const isLate = clock.monotonicMs() + LAST_ATTEMPT_MS >= this.#asked.exchange.deadlineMs;
+        if (isKvsError(error) && error.outcome === "none") throwIfCanceled(callerGone);
+        const isLate = clock.monotonicMs() + LAST_ATTEMPT_MS >= exchange.deadlineMs;
         if (isLate || !isKvsError(error, "TXN_CONFLICT", "TXN_DEADLOCK")) throw error;
         await sleep(clock, backoffDelayMs(CONFLICT_RETRY, tries) * random.nextFloat());
         const next = begin(transaction.id);

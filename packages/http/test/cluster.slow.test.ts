@@ -3,7 +3,7 @@ import { decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { type Environment, isKvsError, sleep } from "@kvs/env";
 import { ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
 import { Simulation } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { fixtureSize } from "../../../tools/toolchain/seeds.ts";
 import { createHttpGateway } from "../src/index.ts";
 import { type Answer, type Headers, ROOT, SMALL_STORE, WITH_ROOT, outcomeOf } from "./world.ts";
@@ -653,3 +653,102 @@ test("a follower passes a verification and a repair to the leader, and reports t
       });
     }
   }));
+
+describe("a caller that closes its connection", () => {
+  /** Shorter than the time for which a write waits for a lock. */
+  const IMPATIENT = { timeoutMs: 1000 };
+  const KEY = `${SHOP}/keys/k`;
+  const DOCUMENTS = `${SHOP}/collections/c/documents`;
+  const KEYED = { "idempotency-key": "once" };
+  const WRITES: [string, string, unknown, Headers][] = [
+    ["put", `PUT ${KEY}`, 2, {}],
+    ["delete", `DELETE ${KEY}`, undefined, {}],
+    ["update", `POST ${COUNTER}`, INCREMENT, {}],
+    ["put with an Idempotency-Key", `PUT ${KEY}`, 2, KEYED],
+    ["update with an Idempotency-Key", `POST ${COUNTER}`, INCREMENT, KEYED],
+  ];
+
+  async function begin({ ask }: Cluster, leader: string): Promise<string> {
+    const begun = await ask(leader, `POST ${SHOP}/transactions`, { mode: "pessimistic" });
+    return begun.body.transaction;
+  }
+
+  /** Locks the key and the counter, which are both 1. @returns A function that unlocks them. */
+  async function lock(cluster: Cluster, leader: string): Promise<() => Promise<unknown>> {
+    const { ask } = cluster;
+    await ask(leader, `PUT ${KEY}`, 1);
+    await ask(leader, `POST ${COUNTER}`, INCREMENT);
+    const id = await begin(cluster, leader);
+    await ask(leader, `PUT ${KEY}?transaction=${id}`, 9);
+    await ask(leader, `POST ${COUNTER}?transaction=${id}`, INCREMENT);
+    return () => ask(leader, `POST ${SHOP}/transactions/${id}/rollback`);
+  }
+
+  async function stored({ ask, wait }: Cluster, leader: string): Promise<unknown[]> {
+    await wait(500);
+    const counter = await ask(leader, `GET ${DOCUMENTS}/1?type=json`);
+    return [(await ask(leader, `GET ${KEY}`)).body, counter.body.n];
+  }
+
+  async function countersOf({ servers }: Cluster, node: string): Promise<Record<string, number>> {
+    const families = await servers.get(node)!.collectMetrics();
+    const sumOf = (name: string): number =>
+      families
+        .flatMap((each) =>
+          each.name === `kvs_http_${name}_total` && each.type === "counter" ? each.series : [],
+        )
+        .reduce((sum, { value }) => sum + value, 0);
+    return { canceled: sumOf("commands_canceled"), failed: sumOf("commands_failed") };
+  }
+
+  describe.each(["leader", "follower"])("to the %s", (role) => {
+    test.each(WRITES)("cancels a waiting %s", (_name, line, body, headers) =>
+      withCluster(IMPATIENT, async (cluster) => {
+        const [leader, follower] = await cluster.roles();
+        const node = role === "leader" ? leader : follower!;
+        const unlock = await lock(cluster, leader);
+
+        expect((await cluster.ask(node, line, body, headers)).status).toBe(0);
+        await cluster.wait(100);
+        await unlock();
+
+        expect(await stored(cluster, leader)).toEqual([1, 1]);
+        expect(await countersOf(cluster, node)).toEqual({ canceled: 1, failed: 0 });
+      }),
+    );
+  });
+
+  test("does not harm a retry that waits with the same Idempotency-Key", () =>
+    withCluster(IMPATIENT, async (cluster) => {
+      const [leader] = await cluster.roles();
+      const unlock = await lock(cluster, leader);
+      const increment = () => cluster.ask(leader, `POST ${COUNTER}`, INCREMENT, KEYED);
+
+      const first = increment();
+      await cluster.wait(700);
+      const retry = increment();
+      expect((await first).status).toBe(0);
+      await cluster.wait(100);
+      await unlock();
+
+      expect((await retry).status).toBe(200);
+      expect((await increment()).text).toBe((await retry).text);
+      expect(await stored(cluster, leader)).toEqual([1, 2]);
+      expect(await countersOf(cluster, leader)).toEqual({ canceled: 1, failed: 0 });
+    }));
+
+  test("rolls back the transaction in which its write waits", () =>
+    withCluster(IMPATIENT, async (cluster) => {
+      const [leader] = await cluster.roles();
+      const unlock = await lock(cluster, leader);
+      const id = await begin(cluster, leader);
+
+      await cluster.ask(leader, `PUT ${KEY}?transaction=${id}`, 2);
+      await cluster.wait(100);
+      await unlock();
+
+      const commit = await cluster.ask(leader, `POST ${SHOP}/transactions/${id}/commit`);
+      expect(outcomeOf(commit)).toBe("410 TXN_ENDED");
+      expect(await stored(cluster, leader)).toEqual([1, 1]);
+    }));
+});

@@ -1,5 +1,11 @@
-import { createRandom } from "@kvs/env";
-import { type DatabaseExecutor, type Principal, notLeader } from "@kvs/protocol/internal";
+import { CancelSource, createRandom } from "@kvs/env";
+import {
+  type DataRequest,
+  type DatabaseExecutor,
+  type RequestContext,
+  type Principal,
+  notLeader,
+} from "@kvs/protocol/internal";
 import { InstantWorld, SimStorage } from "@kvs/sim/internal";
 import { expect, test } from "vitest";
 import { type Caller } from "../src/base/guard.ts";
@@ -40,3 +46,28 @@ test.each([
     await expect(answer).rejects.toMatchObject({ code, outcome: "none" });
   },
 );
+
+const MODIFY = { type: "modify", collection: "c", operations: [], onError: "undo" } as const;
+
+test.each<[string, DataRequest, boolean, boolean]>([
+  ["kills a write that has committed nothing", MODIFY, false, true],
+  ["spares a write that has begun to commit in parts", MODIFY, true, false],
+  ["spares a catalog change", { type: "dropIndex", collection: "c", name: "i" }, false, false],
+])("the departure of its caller %s", (_name, request, isInParts, isKilled) => {
+  const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
+  const contexts: RequestContext[] = [];
+  const execute = (_request: DataRequest, context: RequestContext): Promise<never> => {
+    contexts.push(context);
+    return Promise.withResolvers<never>().promise;
+  };
+  const inner = { execute } as unknown as DatabaseExecutor;
+  const registry = new OperationRegistry(clock, "n1", {});
+  const executor: DatabaseExecutor = new TrackedExecutor(registry, inner, CALLER, () => undefined);
+  const gone = new CancelSource();
+  void executor.execute(request, { callerGone: gone.signal });
+
+  if (isInParts) contexts[0]!.onPart!();
+  gone.cancel();
+
+  expect(contexts[0]!.kill!.aborted).toBe(isKilled);
+});

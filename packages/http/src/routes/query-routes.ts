@@ -258,7 +258,8 @@ export const QUERY_ROUTES: readonly Route[] = [
       const batches = new OpenBatches(call.execute(request, {}));
       try {
         for (;;) {
-          const [found] = (await batches.next(1, CURSOR_BATCH_BYTES)).items;
+          const { signal } = call.asked.exchange;
+          const [found] = (await nextInTime(batches, signal, 1, CURSOR_BATCH_BYTES)).items;
           if (found !== undefined) return json(objectOf(found));
           call.requireTime();
         }

@@ -55,6 +55,12 @@ export interface RequestScope {
    * `KvsError` with the outcome `none` that is not retryable.
    */
   readonly kill?: CancelSignal | undefined;
+  /**
+   * Fires when the caller's connection closes. The server then kills a write that its deadline could
+   * stop, with the signal's reason, whose outcome is `none`. Unlike `kill`, it spares a catalog change,
+   * and a write that has begun to commit in parts. Many requests may share the signal.
+   */
+  readonly callerGone?: CancelSignal | undefined;
 
   /** Takes the results of a `find` before they are copied. Other requests ignore it. */
   readonly results?: ResultSink | undefined;

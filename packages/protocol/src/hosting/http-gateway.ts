@@ -36,6 +36,10 @@ export interface HttpExchange extends ShareOwned {
   /** By `Clock.monotonicMs`. Soon after it, the network hangs up. */
   readonly deadlineMs: number;
   /** Set at the deadline, unless the exchange has finished. */
+  readonly timeout: CancelSignal;
+  /** As `RequestScope.callerGone`, with the reason `CANCELED`, unless the exchange has finished. */
+  readonly callerGone: CancelSignal;
+  /** Set with `timeout` or `callerGone`. */
   readonly signal: CancelSignal;
   /** From `begin` on, if the request is sampled. */
   readonly span?: Span | undefined;

@@ -285,9 +285,9 @@ export class LocalTransaction
 
   async commit(
     _request: RequestOf<"commit">,
-    { write, retryable, answerOwner, deadlineMs }: RequestContext,
+    { write, retryable, answerOwner, deadlineMs, callerGone: kill }: RequestContext,
   ): Promise<number> {
-    if (deadlineMs !== undefined) this.#transaction.requester ??= { deadlineMs };
+    if ((deadlineMs ?? kill) !== undefined) this.#transaction.requester ??= { deadlineMs, kill };
     if (retryable !== undefined) await this.#noteCommit(retryable, answerOwner);
     const { version } = await (this.#created?.commit(write) ?? this.#transaction.commit(write));
     return version;

@@ -141,8 +141,9 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   /** A long value is checked over several turns if the caller's later requests can be held back. Otherwise they could overtake it. */
   put(request: PutRequest, context: RequestContext): number | Promise<number> {
     const { value, ifVersion, ttlMs } = request;
-    const { write, principal, deadlineMs, span, witness } = context;
-    const options = { ifVersion, ttlMs, write, principal, deadlineMs, span, witness };
+    // A put has no operation that the server could kill.
+    const { write, principal, deadlineMs, span, witness, callerGone: kill } = context;
+    const options = { ifVersion, ttlMs, write, principal, deadlineMs, span, witness, kill };
     if (!(value instanceof Encoded)) {
       const encoded = encodeDocument(value as DocumentValue);
       return this.keys.put(keyBytes(request.key), encoded, options);

@@ -39,6 +39,7 @@ export const METRICS = {
       help: "Failed commands.",
       labels: ["command"],
     },
+    { names: ["kvs_http_commands_canceled_total"], help: "Commands cancelled by disconnects." },
     {
       names: ["kvs_slow_queries_total"],
       help: "Slow queries, over all protocols.",

@@ -8,7 +8,7 @@
  * A standby asks its primary by ordinary requests of the client protocol, with a login and rights. Those have their rows in
  * `@kvs/protocol`.
  */
-import { HTTP_BODY_MAX_BYTES } from "@kvs/env/internal";
+import { type CancelSignal, HTTP_BODY_MAX_BYTES } from "@kvs/env/internal";
 import { type Principal, WIRE_PATH } from "@kvs/protocol/internal";
 import * as z from "zod/mini";
 import { type UsageReport, type WriteQuestion } from "./call-messages.ts";
@@ -80,6 +80,8 @@ interface RelayedRequest {
   readonly body: Uint8Array;
   /** The server's limit of this name, from which the deadlines of the HTTP API follow. */
   readonly handshakeTimeoutMs: number;
+  /** Closes the connection to the other node, which then cancels the request too. */
+  readonly signal?: CancelSignal | undefined;
 }
 
 /** A call over a WebSocket that stays open. Its protocol has its own messages and timeouts. */

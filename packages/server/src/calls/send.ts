@@ -25,6 +25,7 @@ export function send<Message>(
     ...request,
     headers,
     ...limits,
+    signal: outgoing.relayed?.signal,
   });
 }
 

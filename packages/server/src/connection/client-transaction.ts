@@ -75,6 +75,7 @@ export class ClientTransaction implements Executor {
       ...given,
       transaction: this.id,
       hold: holdNothing,
+      callerGone: undefined, // see `abandon`, which lets a commit finish
       afterWrites: undefined,
       isAtCommit: afterWrites !== undefined && type !== "commit",
     };

@@ -18,7 +18,14 @@
  *    current transaction that a later request could inherit.
  */
 import { type DocumentObject } from "@kvs/codec";
-import { AssertionFailure, type Clock, type TestHooks, assert } from "@kvs/env/internal";
+import {
+  AssertionFailure,
+  CancelSource,
+  type Clock,
+  KvsError,
+  type TestHooks,
+  assert,
+} from "@kvs/env/internal";
 import {
   CURSOR_BATCH_MAX,
   type DatabaseExecutor,
@@ -113,6 +120,7 @@ export class Exchange {
   readonly responder: Responder;
   /** The most items in one step of a cursor. */
   readonly itemsMax: number;
+  readonly #gone = new CancelSource();
   /** Whether `handle` is running. */
   #isHandling = false;
   /** Whether the executor takes several turns to begin a request. Later requests wait for it. */
@@ -215,6 +223,7 @@ export class Exchange {
       write,
       memoryBytes: throttle?.queryMemoryBytes,
       hold: this.#hold,
+      callerGone: this.#gone.signal,
       traceparent,
     };
     const sequence = kind.isBound || frame.isUrgent === true ? 0 : (write?.sequence ?? 0);
@@ -305,15 +314,23 @@ export class Exchange {
     this.responder.failExpired(nowMs);
   }
 
-  /** Cancels reads, and closes cursors and transactions, because the connection has ended. */
+  /** Cancels reads and waiting writes, and closes cursors and transactions, because the connection has ended. */
   abandon(): void {
     this.#paused = undefined;
     this.responder.abandon();
     this.deps.throttle?.abandon();
     this.cursors.closeAll();
-    for (const request of this.gate.inFlight.toArray()) request.cancel?.();
+    const inFlight = this.gate.inFlight.toArray();
+    if (inFlight.length > 0) this.#gone.cancel(connectionClosedError());
+    for (const request of inFlight) request.cancel?.();
     this.transactions.abandon();
   }
+}
+
+/** It is retryable, or it would be the final result of a write that the client resends. */
+function connectionClosedError(): KvsError {
+  const options = { outcome: "none", retryable: true } as const;
+  return new KvsError("CANCELED", "the client's connection has closed", options);
 }
 
 function doNothing(): void {}

@@ -7,6 +7,7 @@
  * 2. A long answer is sent as a stream, so that its memory stays charged until its reader has taken it.
  * 3. The gateway's code is loaded at the first request.
  * 4. A long body is read only after a login, so that strangers hold none. Its request then takes all steps, the login too.
+ * 5. A request is cancelled when its caller closes the connection, unless it only ends a transaction, a cursor or a login.
  */
 import {
   AssertionFailure,
@@ -16,7 +17,7 @@ import {
   type HttpBodyStream,
   type HttpRequest,
   type HttpResponse,
-  type KvsError,
+  KvsError,
   LONG_FRAME_BYTES,
   ManyFields,
   type MemoryBudget,
@@ -25,8 +26,10 @@ import {
   type Slot,
   type Span,
   type UnreadBody,
+  eitherSignal,
   endWith,
   isKvsError,
+  throwIfCanceled,
 } from "@kvs/env/internal";
 import {
   type CursorCharge,
@@ -37,6 +40,7 @@ import {
   protocolError,
   tooLateForHttp,
 } from "@kvs/protocol/internal";
+import { type Counter } from "../base/metrics.ts";
 import { type WebOrigins } from "../base/web-origins.ts";
 import { FREE_BYTES, overloaded } from "../connection/request-gate.ts";
 import { shuttingDown } from "../connection/shutdown.ts";
@@ -62,6 +66,8 @@ const DEADLINE_HANDSHAKES = 2.5;
 const JSON_FACTOR = 2;
 /** Answers beyond this length are streamed, in parts of this length. */
 const PART_BYTES: number = 256 << 10;
+/** The status with which nginx logs a request whose client has gone. Only traces show it. */
+const STATUS_CANCELED = 499;
 
 export interface HttpApiDependencies extends GatewayDependencies {
   readonly limiter: Limiter;
@@ -88,6 +94,7 @@ export class HttpApi {
   readonly #host: HttpApiDependencies;
   readonly #callers: HttpCallers;
   readonly #metrics: GatewayMetrics;
+  readonly #canceled: Counter;
   readonly #running = new Set<Exchange>();
   /** Each exchange takes a slot after its login. */
   readonly #slots = new Semaphore("httpRequests");
@@ -97,6 +104,7 @@ export class HttpApi {
   constructor(host: HttpApiDependencies) {
     this.#host = host;
     this.#metrics = new GatewayMetrics(host.metrics.registry, "http");
+    this.#canceled = host.metrics.registry.counter("kvs_http_commands_canceled_total");
     this.#callers = new HttpCallers(host, this.#metrics);
   }
 
@@ -190,7 +198,9 @@ export class HttpApi {
       );
     }
     this.#running.delete(exchange);
-    exchange.finish(this.#metrics, response.status);
+    const isCanceled = exchange.callerGone.aborted && response.status >= 400;
+    if (isCanceled) this.#canceled.add();
+    exchange.finish(this.#metrics, isCanceled ? STATUS_CANCELED : response.status);
     return response;
   }
 
@@ -222,6 +232,7 @@ class Exchange extends ManyFields implements HttpExchange {
   readonly #callers: HttpCallers;
   readonly #slots: Semaphore;
   readonly #beganMs: number;
+  readonly #gone = new CancelSource();
   #cancel: CancelSource | undefined;
   #caller: SharedCaller | undefined;
   #name: string | undefined;
@@ -244,7 +255,14 @@ class Exchange extends ManyFields implements HttpExchange {
     this.#callers = callers;
     this.#beganMs = host.environment.clock.monotonicMs();
     this.deadlineMs = this.#beganMs + DEADLINE_HANDSHAKES * host.limits.handshakeTimeoutMs;
+    if (request.signal?.aborted === true) this.#onCallerGone();
+    else request.signal?.addEventListener("abort", this.#onCallerGone);
   }
+
+  readonly #onCallerGone = (): void => {
+    const message = "the caller closed its connection before the response was sent";
+    this.#gone.cancel(new KvsError("CANCELED", message, { outcome: "none" }));
+  };
 
   get nodeName(): string {
     return this.#host.cluster.status().nodeName;
@@ -257,8 +275,16 @@ class Exchange extends ManyFields implements HttpExchange {
     return leaderName === nodeName ? undefined : leaderName;
   }
 
-  get signal(): CancelSignal {
+  get timeout(): CancelSignal {
     return (this.#cancel ??= new CancelSource()).signal;
+  }
+
+  get callerGone(): CancelSignal {
+    return this.#gone.signal;
+  }
+
+  get signal(): CancelSignal {
+    return eitherSignal(this.timeout, this.callerGone);
   }
 
   get hasLongMessage(): boolean {
@@ -322,6 +348,7 @@ class Exchange extends ManyFields implements HttpExchange {
 
   #admit(isLimited: boolean): void {
     const admission = this.#admission;
+    if (isLimited) throwIfCanceled(this.callerGone);
     if (isLimited && !admission.hasCapacity) throw overloaded(admission);
     this.#admittedBytes = this.hasLongMessage ? 0 : this.request.body.length;
     admission.enter(this.#admittedBytes);
@@ -349,7 +376,8 @@ class Exchange extends ManyFields implements HttpExchange {
     member: string,
     asked: Parameters<HttpExchange["forward"]>[1] = this.request,
   ): Promise<HttpResponse | undefined> {
-    const request = { ...this.request, ...asked };
+    const signal = this.#slot && this.callerGone; // rule 5: only limited work has a slot
+    const request = { ...this.request, ...asked, signal };
     const { principal } = this.#caller!;
     const span = this.span?.child("kvs.forward", { "kvs.forward.node": member }, "client");
     const answer = forwardRequest(this.#host, { member, principal, request, span });
@@ -401,6 +429,7 @@ class Exchange extends ManyFields implements HttpExchange {
 
   finish(metrics: GatewayMetrics, status: number): void {
     const { environment } = this.#host;
+    this.request.signal?.removeEventListener("abort", this.#onCallerGone);
     if (this.#admittedBytes !== undefined) this.#admission.leave(this.#admittedBytes);
     this.#reservation?.release();
     this.#slot?.release();
@@ -408,7 +437,8 @@ class Exchange extends ManyFields implements HttpExchange {
     this.span?.set("http.response.status_code", status);
     this.span?.end(status >= 500 ? status : undefined);
     if (this.#name === undefined) return;
-    metrics.command(this.#name, environment.clock.monotonicMs() - this.#beganMs, status >= 400);
+    const tookMs = environment.clock.monotonicMs() - this.#beganMs;
+    metrics.command(this.#name, tookMs, status >= 400 && status !== STATUS_CANCELED);
   }
 }
 

@@ -68,11 +68,18 @@ export async function forwardRequest(
 ): Promise<HttpResponse | undefined> {
   const address = nodesWithData(cluster.status()).find(({ name }) => name === member)?.address;
   if (address === undefined || isForwarded(request)) return undefined;
-  const { method, path, query, body } = request;
+  const { method, path, query, body, signal } = request;
   const headers = headersFor(request, principal);
   if (span !== undefined) headers.set("traceparent", span.traceparent);
   const { handshakeTimeoutMs } = limits;
-  const relayed = { method, target: escaped(path, query), headers, body, handshakeTimeoutMs };
+  const relayed = {
+    method,
+    target: escaped(path, query),
+    headers,
+    body,
+    handshakeTimeoutMs,
+    signal,
+  };
   // By rule 2 the JWT itself goes along, and the headers may have no room for its payload twice.
   const { claims: _claims, ...withoutClaims } = principal;
   let answer: HttpResponse;

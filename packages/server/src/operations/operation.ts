@@ -49,6 +49,7 @@ export class Operation implements CancelSignal, GatewayOperation {
   readonly #listed: Pick<Set<Operation>, "delete">;
   /** Made for the first listener. Most operations have none. */
   #source: CancelSource | undefined = undefined;
+  #stopWatchingCaller: (() => void) | undefined = undefined;
 
   constructor(id: number, facts: OperationFacts, listed: Pick<Set<Operation>, "delete">) {
     this.id = id;
@@ -90,7 +91,18 @@ export class Operation implements CancelSignal, GatewayOperation {
     this.#source?.cancel(reason);
   }
 
+  /** Kills a write when its caller goes, if its deadline could still stop it then. */
+  watchCaller(callerGone: CancelSignal): void {
+    const stop = (): void => {
+      if (this.deadlineMs !== undefined) this.kill(callerGone.reason as KvsError);
+    };
+    if (callerGone.aborted) return stop();
+    callerGone.addEventListener("abort", stop);
+    this.#stopWatchingCaller = () => callerGone.removeEventListener("abort", stop);
+  }
+
   end(): void {
+    this.#stopWatchingCaller?.();
     this.subject = undefined;
     this.#listed.delete(this);
   }

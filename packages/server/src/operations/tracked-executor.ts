@@ -1,5 +1,11 @@
 /** Registers the requests, cursors and transactions of one caller, and gives each the signal by which it is killed. */
-import { type KvsError, eitherSignal, isKvsError, throwIfCanceled } from "@kvs/env/internal";
+import {
+  type CancelSignal,
+  type KvsError,
+  eitherSignal,
+  isKvsError,
+  throwIfCanceled,
+} from "@kvs/env/internal";
 import {
   type Batch,
   type Batches,
@@ -87,8 +93,13 @@ export class TrackedExecutor implements DatabaseExecutor {
       const ended = Promise.resolve(executor.execute({ type: "rollback" }, {}));
       ended.catch(() => undefined); // what failed has ended, too
     });
-    const execute = (request: DataRequest, context: RequestContext): unknown =>
-      this.#within(executor, request, context, transaction);
+    const execute = (request: DataRequest, context: RequestContext): unknown => {
+      const { callerGone } = context;
+      if (callerGone === undefined || !mayLock(request))
+        return this.#within(executor, request, context, transaction);
+      const run = (): unknown => this.#within(executor, request, context, transaction);
+      return whileCallerWaits(transaction, callerGone, run);
+    };
     return new PassedTransaction(executor, execute as Executor["execute"]);
   }
 
@@ -139,7 +150,7 @@ export class TrackedExecutor implements DatabaseExecutor {
     const beganMs = isOwn ? operation!.beganMs : this.#registry.clock.monotonicMs();
     const scans = this.#ticketFor(passing);
     if (operation !== undefined && passing.transaction === undefined)
-      this.#registry.deadlines.watch(operation, request, context.deadlineMs);
+      this.#watchWrite(passing, operation);
     let answer: unknown;
     try {
       answer = executor.execute(request, contextFor(passing, operation, scans));
@@ -165,6 +176,12 @@ export class TrackedExecutor implements DatabaseExecutor {
         return fail(operation, error);
       },
     );
+  }
+
+  #watchWrite({ request, context }: Passing, operation: Operation): void {
+    this.#registry.deadlines.watch(operation, request, context.deadlineMs);
+    if (context.callerGone !== undefined && operation.deadlineMs !== undefined)
+      operation.watchCaller(context.callerGone);
   }
 
   /** The scans of an open transaction never wait, because others may wait for its locks. */
@@ -311,6 +328,28 @@ class TrackedCursor implements Batches<unknown> {
     const { cursor } = this.#parts;
     cursor.kill(cursor.command!.reason!);
   };
+}
+
+/** Whether a request of a transaction may wait for a lock. A commit ends its own waits. */
+function mayLock({ type }: DataRequest): boolean {
+  const { scope, kind } = REQUEST_FORMATS[type];
+  return type === "getForUpdate" || (scope === "data" && kind.isWrite);
+}
+
+/** Kills a transaction if the caller goes during a request, because the caller cannot know what that has written. */
+function whileCallerWaits(
+  transaction: Operation,
+  callerGone: CancelSignal,
+  run: () => unknown,
+): unknown {
+  const stop = (): void => transaction.kill(callerGone.reason as KvsError);
+  if (callerGone.aborted) stop();
+  const answer = run();
+  if (!(answer instanceof Promise)) return answer;
+  callerGone.addEventListener("abort", stop);
+  return answer
+    .catch((error: unknown) => fail(transaction, error))
+    .finally(() => callerGone.removeEventListener("abort", stop));
 }
 
 /** A read of one value is over before anybody could kill it, and keeps its context. */

@@ -113,7 +113,8 @@ export class RaftCommitLog implements ReplicatedCommitLog {
 
   /** The commit may also fail as `AdmissionQueue.enqueue` and `WriteClaims.claim` describe. */
   append(commit: Commit): void {
-    if (this.admission.admitsNow(commit.batch)) this.admission.admit(commit);
+    const isKilled = commit.requester?.kill?.aborted === true;
+    if (!isKilled && this.admission.admitsNow(commit.batch)) this.admission.admit(commit);
     else this.admission.enqueue(commit);
   }
 
