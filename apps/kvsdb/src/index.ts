@@ -345,6 +345,7 @@ export {
   type IndexAdvice,
   type ClusterMember,
   type ClusterStatus,
+  type DataCopy,
   type CollectionPlan,
   type MigrateOptions,
   type MigrationPlan,

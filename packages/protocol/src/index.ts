@@ -1,6 +1,7 @@
 export {
   type ClusterMember,
   type ClusterStatus,
+  type DataCopy,
   type LossUnit,
   type NodeLocation,
   type ReadReplicaStatus,

@@ -44,3 +44,7 @@ test("replication lags if a node lacks more than 10,000 entries, or does not ans
   expect(await replicationWith({}, { appliedIndex: COMMIT_INDEX - 10_001 })).toBe("lagging");
   expect(await replicationWith({}, { leaderName: undefined })).toBe("broken");
 });
+
+test("replication lags while a node receives a copy of the data", async () => {
+  expect(await replicationWith({ copy: { copiedBytes: 1, totalBytes: 2 } })).toBe("lagging");
+});

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectedDatabase } from "@kvs/client";
-import { isKvsError } from "@kvs/env";
+import { formatSize, isKvsError } from "@kvs/env/internal";
 import {
   type ClusterMember,
   type ClusterStatus,
@@ -50,7 +50,8 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
     const { leaderName, nodeName, term, role, preferredRegion, survival } = status;
     const leader = leaderName === undefined ? "no leader" : `${leaderName} is the leader`;
     const prefers = preferredRegion === undefined ? "" : `, preferred region ${preferredRegion}`;
-    for (const line of timingLines(timings)) await output.line(line);
+    for (const line of [...status.members.flatMap(copyLines), ...timingLines(timings)])
+      await output.line(line);
     await output.line(`${leader}, term ${term}${prefers}`);
     if (survival !== undefined) await output.line(survivalText(survival));
     const repairs = quarantined.map(
@@ -289,13 +290,21 @@ function rowOf(
     name,
     address,
     isLeader ? "leader" : role,
-    isQuarantined && isActive === true ? "quarantined" : stateOf(isActive),
+    isQuarantined && isActive === true ? "quarantined" : stateOf(member),
     String(matchIndex ?? ""),
     behind,
   ];
 }
 
-function stateOf(isActive: boolean | undefined): string {
-  if (isActive === undefined) return "";
-  return isActive ? "up" : "unreachable";
+function stateOf({ isActive, copy }: ClusterMember): string {
+  if (isActive === false) return "unreachable";
+  if (copy !== undefined) return "copying";
+  return isActive === true ? "up" : "";
+}
+
+function copyLines({ name, copy }: ClusterMember): string[] {
+  if (copy === undefined) return [];
+  const { copiedBytes, totalBytes } = copy;
+  if (totalBytes === undefined) return [`the leader is preparing a copy of the data for ${name}`];
+  return [`${name} has copied ${formatSize(copiedBytes)} of ${formatSize(totalBytes)}`];
 }

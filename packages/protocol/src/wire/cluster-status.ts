@@ -53,6 +53,8 @@ export interface ClusterStatus extends SiteState {
   readonly preferredRegion?: string;
   /** Which losses the cluster survives at the moment. Only the leader of a cluster with regions or zones reports it. */
   readonly survival?: Survival;
+  /** The copy of the data that this node is receiving, if any. */
+  readonly copy?: DataCopy;
   /** The delays that this node observes. Absent on read replicas and standby nodes. */
   readonly timing?: NodeTiming;
   /**
@@ -73,6 +75,13 @@ export interface ClusterStatus extends SiteState {
   /** Whether change streams read from this follower. Only `GET /cluster` returns this field. */
   readonly isWatched?: boolean;
 }
+
+/** The progress of a copy of the data, which a node gets when it joins or has fallen far behind. */
+export type DataCopy = {
+  readonly copiedBytes: number;
+  /** Absent while the sender still prepares the copy, or does not know its size. */
+  readonly totalBytes?: number;
+};
 
 /** The delays that a node observes, and the election timeout that results from them. */
 export type NodeTiming = {
@@ -216,6 +225,8 @@ export interface ClusterMember extends NodeLocation {
    * first response.
    */
   readonly isPresumed?: boolean;
+  /** The copy of the data that the member is receiving. The leader and the member report it. */
+  readonly copy?: DataCopy;
 }
 
 /** The document of an answer to CLUSTER_STATUS. Unknown values are omitted. */
@@ -269,6 +280,13 @@ function timingSchema(): z.ZodMiniType<NodeTiming> {
   });
 }
 
+function copySchema(): z.ZodMiniType<DataCopy> {
+  return objectSchema<DataCopy>({
+    copiedBytes: countSchema(),
+    totalBytes: z.optional(countSchema()),
+  });
+}
+
 function memberSchema(): z.ZodMiniType<ClusterMember> {
   return objectSchema<ClusterMember>({
     id: countSchema(),
@@ -280,6 +298,7 @@ function memberSchema(): z.ZodMiniType<ClusterMember> {
     matchIndex: z.optional(countSchema()),
     isActive: z.optional(z.boolean()),
     isPresumed: z.optional(z.boolean()),
+    copy: z.optional(copySchema()),
     region: z.optional(z.string()),
     zone: z.optional(z.string()),
     preferredRegion: z.optional(z.string()),
@@ -322,6 +341,7 @@ const STATUS = new MessageSchema<ClusterStatus>(
     timelineStart: z.optional(countSchema()),
     preferredRegion: z.optional(z.string()),
     survival: z.optional(survivalSchema()),
+    copy: z.optional(copySchema()),
     timing: z.optional(timingSchema()),
     declinesLeadership: z.optional(z.boolean()),
     founding: z.optional(foundingSchema()),

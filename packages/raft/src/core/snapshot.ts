@@ -38,6 +38,40 @@ const READ_CHUNKS_MAX = 8;
 /** A silent peer is given up after this many times `snapshotRetryTicks`. */
 const RETRIES_MAX = 4;
 
+/** How far a copy of the data has come. */
+export interface CopyProgress {
+  readonly copiedBytes: number;
+  /** Absent while the size is unknown, as while the leader still writes the snapshot. */
+  readonly totalBytes?: number | undefined;
+  /** The index of the snapshot, if the copy is one. */
+  readonly index?: LogIndex;
+}
+
+/**
+ * Returns the progress of the snapshot that a node receives or installs. Only that node and the
+ * leader know it. The empty snapshot of a witness does not count.
+ */
+export function snapshotProgress(state: Readonly<RaftState>, id: NodeId): CopyProgress | undefined {
+  if (id === state.self) {
+    const { installing, incoming } = state;
+    if (installing !== undefined) return progressOf(installing, installing.sizeBytes);
+    // The rest of a snapshot never comes if a new leader has sent entries instead.
+    const isAwaited = incoming !== undefined && isNeeded(state, incoming.snapshot);
+    return isAwaited ? progressOf(incoming.snapshot, incoming.receivedBytes) : undefined;
+  }
+  const peer = state.leading?.peers.get(id);
+  if (peer?.state !== "snapshot") return undefined;
+  const { transfer } = peer;
+  return transfer ? progressOf(transfer.snapshot, transfer.window.ackedBytes) : { copiedBytes: 0 };
+}
+
+function progressOf(
+  { index, sizeBytes }: SnapshotMetadata,
+  copiedBytes: number,
+): CopyProgress | undefined {
+  return sizeBytes === 0 ? undefined : { index, copiedBytes, totalBytes: sizeBytes };
+}
+
 /* The leader. */
 
 /**
@@ -302,7 +336,7 @@ export function stepSnapshotRequest(state: RaftState, request: SnapshotRequest):
 }
 
 /** Whether the snapshot is ahead of what this node has, or holds what it lost. */
-function isNeeded(state: RaftState, { index }: SnapshotMetadata): boolean {
+function isNeeded(state: Readonly<RaftState>, { index }: SnapshotMetadata): boolean {
   if (index > state.commitIndex) return true;
   const [damage] = state.log.damaged;
   return damage !== undefined && index >= damage.from && index > state.handedIndex;

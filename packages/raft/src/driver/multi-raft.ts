@@ -181,10 +181,11 @@ export class MultiRaft extends ManyFields implements AsyncDisposable {
   }
 
   #makeHost(): NodeHost {
-    const { clock, random } = this.#environment;
+    const { clock, random, trace } = this.#environment;
     return {
       self: this.self,
       clock,
+      trace,
       leaseClock: new LeaseClock(clock),
       random: streamOf(random, `raft/${this.self}`),
       budget: TurnBudget.of(clock),

@@ -1,4 +1,4 @@
-import { type Clock, type Random, type TurnBudget } from "@kvs/env";
+import { type Clock, type Random, type Trace, type TurnBudget } from "@kvs/env";
 
 import { type NodeId } from "../core/ids.ts";
 import { type Message } from "../core/message.ts";
@@ -11,6 +11,7 @@ import type { LeaseClock } from "./read-by-lease.ts";
 export interface NodeHost {
   readonly self: NodeId;
   readonly clock: Clock;
+  readonly trace: Trace;
   readonly leaseClock: LeaseClock;
   /**
    * A lightweight random number generator, from which each core draws its own numbers. It is not

@@ -50,6 +50,7 @@ import {
   checkLogBound,
   checkSubmitter,
 } from "./check-options.ts";
+import { SnapshotLogs } from "./copy-log.ts";
 import { broken, stopped } from "./driver-error.ts";
 import { type GroupOptions, makeCore, type StartPoint } from "./group-options.ts";
 import { LogFlusher } from "./log-flusher.ts";
@@ -462,7 +463,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     }
     this.#waiters?.endTurn(this.#ticks);
     if (this.#waiters?.isEmpty === true) this.#waiters = undefined;
-    if (this.core.isWitness) this.#workers?.compaction.applied(this.core.appliedIndex);
+    this.#workers?.endTurn();
   }
 
   /** @internal For workers: whether nobody else could lead while its disk hangs. */
@@ -669,6 +670,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
  */
 class Workers {
   readonly #core: RaftCore;
+  readonly #snapshotLogs: SnapshotLogs;
   readonly flusher: LogFlusher;
   /** Absent on witnesses, as are snapshots. */
   readonly applier: Applier | undefined;
@@ -679,6 +681,7 @@ class Workers {
     const { host, core, options, savedIndex } = node;
     const { machine, snapshots: store } = options;
     this.#core = core;
+    this.#snapshotLogs = new SnapshotLogs(host);
     if (machine !== undefined) {
       assert(store !== undefined, "snapshots of a state have a place");
       this.applier = new Applier({ machine, host }, core.appliedPoint);
@@ -686,6 +689,12 @@ class Workers {
     }
     this.flusher = new LogFlusher(node, this.snapshots);
     this.compaction = new LogCompaction(node, this.snapshots);
+  }
+
+  endTurn(): void {
+    const core = this.#core;
+    if (core.isWitness) this.compaction.applied(core.appliedIndex);
+    else this.#snapshotLogs.observe(core.state);
   }
 
   /** Whether nothing is under way, and nothing would be forgotten. */

@@ -172,6 +172,11 @@ export const METRICS = {
       labels: ["member"],
     },
     {
+      names: ["kvs_cluster_member_copy_ratio"],
+      help: "Progress of a copy.",
+      labels: ["member"],
+    },
+    {
       names: ["kvs_cluster_member_lag_entries"],
       help: "Leader only: committed entries that the member lacks.",
       labels: ["member"],

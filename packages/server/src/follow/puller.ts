@@ -37,6 +37,7 @@ import {
   throwIfCanceled,
   within,
 } from "@kvs/env/internal";
+import { CopyLog } from "@kvs/raft/internal";
 import { type Timestamp, timestampToMs } from "@kvs/txn/internal";
 import { serverError } from "../base/server-error.ts";
 import {
@@ -105,8 +106,6 @@ export interface PullerDependencies {
 
 export class Puller {
   progress: Progress = { state: "paused" };
-  /** Present while the state is `copying`. */
-  copyProgress: CopyProgress | undefined;
   /** The newest commit that a source has named. */
   sourceTs: Timestamp = 0;
   /**
@@ -125,9 +124,15 @@ export class Puller {
   #round = new CancelSource();
   readonly #backoff = new Backoff(RETRY);
   #logged = "";
+  #copyLog: CopyLog | undefined;
 
   constructor(deps: PullerDependencies) {
     this.#deps = deps;
+  }
+
+  /** Present while the state is `copying`. */
+  get copyProgress(): CopyProgress | undefined {
+    return this.#copyLog?.progress;
   }
 
   /** Whether the store is at a goal of `run`. */
@@ -262,7 +267,8 @@ export class Puller {
     signal: CancelSignal,
   ): Promise<boolean> {
     const failure = await attempt(signal, (own) => this.#copy(source, untilTs, own));
-    this.copyProgress = undefined;
+    this.#copyLog?.end(failure === undefined);
+    this.#copyLog = undefined;
     if (failure === undefined || signal.aborted) return failure === undefined;
     this.#report(failureOf(source, failure));
     this.#backoff.next(COPY_PAUSE_MS_MAX);
@@ -325,7 +331,8 @@ export class Puller {
     const isLacking = data.isAheadOfSource && !isAheadOfSource;
     if (!mayDiscard && (isLacking || !continues(position, copy.history)))
       throw this.#diverged(position, copy);
-    this.copyProgress = { copiedBytes: 0, totalBytes: copy.totalBytes };
+    this.#copyLog = new CopyLog(this.#deps.environment, "receiving", source.name);
+    this.#copyLog.note({ copiedBytes: 0, totalBytes: copy.totalBytes });
     this.#report({ state: "copying", source });
     const accepts = (timestamp: Timestamp): boolean =>
       timestamp <= untilTs && (mayDiscard || timestamp >= position.timestamp);
@@ -349,7 +356,7 @@ export class Puller {
       copiedBytes += chunk.length;
       // A copy also holds a part of the log, so it may outgrow the estimate.
       const estimate = totalBytes === undefined ? undefined : Math.max(totalBytes, copiedBytes);
-      this.copyProgress = { copiedBytes, totalBytes: estimate };
+      this.#copyLog?.note({ copiedBytes, totalBytes: estimate });
       yield chunk;
     }
   }
@@ -385,7 +392,6 @@ export class Puller {
 }
 
 const EVENTS: Partial<Record<StreamReaderState, string>> = {
-  copying: "this node is copying the data of its source",
   following: "this node is replicating from its source",
 };
 

@@ -10,6 +10,7 @@ import {
   protocolError,
 } from "@kvs/protocol/internal";
 import { type Store } from "@kvs/txn";
+import { copyStatus } from "../base/copy-status.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { CommitStreamServer } from "../follow/commit-stream-server.ts";
 import { NodeIntegrity } from "../follow/node-integrity.ts";
@@ -185,6 +186,7 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
       storeId: this.follower.accounts.storeId,
       timelineStart: this.follower.history.at(-1)?.forkTs,
       members: [{ ...self, role: "learner", ...unknown }],
+      ...copyStatus(this.follower.copyProgress),
     };
     return this.#options.status?.(own) ?? own;
   }

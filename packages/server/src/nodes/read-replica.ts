@@ -13,6 +13,7 @@ import {
   protocolError,
 } from "@kvs/protocol/internal";
 import { type Store, storePaths } from "@kvs/txn/internal";
+import { copyStatus } from "../base/copy-status.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { serverError } from "../base/server-error.ts";
 import { type CommitStreamServer } from "../follow/commit-stream-server.ts";
@@ -208,6 +209,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     const hasLeader = this.#link.problem === undefined;
     return {
       ...told,
+      ...copyStatus(this.#node.follower.copyProgress),
       nodeName: name,
       role: "learner",
       leaderName: hasLeader ? told.leaderName : undefined,

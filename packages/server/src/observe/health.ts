@@ -66,6 +66,8 @@ export interface HealthReport {
   };
   /** The effective election timeout, and how long the latest syncs of the log took. */
   readonly timing?: { readonly election_timeout_ms: number; readonly sync_ms: number };
+  /** Only while the node receives a copy of the data. */
+  readonly copy?: { readonly copied_bytes: number; readonly total_bytes?: number | undefined };
   readonly backlog?: BacklogHealth;
   readonly follower?: FollowerHealth;
   readonly backup?: BackupHealth;
@@ -114,7 +116,7 @@ export async function reportHealth(
   const network: CheckStatus = facts.isAtLimit || facts.isClosing ? "warn" : "ok";
   const { audit, services = [], insecure = [] } = facts;
   const replication = services.find((each) => each.replication !== undefined)?.replication;
-  const { survival, timing } = facts.cluster;
+  const { survival, timing, copy } = facts.cluster;
   const checks = {
     storage,
     memory,
@@ -132,6 +134,7 @@ export async function reportHealth(
     ...(timing && {
       timing: { election_timeout_ms: timing.electionTimeoutMs, sync_ms: timing.syncMs },
     }),
+    ...(copy && { copy: { copied_bytes: copy.copiedBytes, total_bytes: copy.totalBytes } }),
     ...(audit && { audit_lost_records: audit.lostCount }),
     ...Object.fromEntries(services.map(({ name, details }) => [name, details])),
     ...(survival && { survival }),
@@ -157,8 +160,8 @@ function replicationOf(cluster: ClusterStatus): ReplicationStatus {
   const { members, leaderName, commitIndex, appliedIndex } = cluster;
   if (leaderName === undefined) return "broken";
   if (members.length === 1) return "single";
-  const isBehind = members.some(({ isActive, matchIndex = commitIndex }) => {
-    return isActive === false || commitIndex - matchIndex > LAG_ENTRIES;
+  const isBehind = members.some(({ isActive, copy, matchIndex = commitIndex }) => {
+    return isActive === false || copy !== undefined || commitIndex - matchIndex > LAG_ENTRIES;
   });
   return isBehind || commitIndex - appliedIndex > LAG_ENTRIES ? "lagging" : "healthy";
 }

@@ -142,6 +142,11 @@ function addMemberMetrics(registry: Metrics, status: () => ClusterStatus): void 
       isActive === undefined ? [] : [[{ member: name }, Number(isActive)]],
     ),
   );
+  registry.gauges("kvs_cluster_member_copy_ratio", () =>
+    status().members.flatMap(({ name, copy }): Series[] =>
+      copy ? [[{ member: name }, copy.copiedBytes / (copy.totalBytes ?? Infinity)]] : [],
+    ),
+  );
   registry.gauges("kvs_cluster_member_lag_entries", () => {
     const { members, commitIndex } = status();
     return members.flatMap(({ name, matchIndex }): Series[] =>

@@ -1,7 +1,7 @@
 import { ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec/internal";
 import { createRandom, type Environment, isKvsError } from "@kvs/env";
 import { openEngine } from "@kvs/query/engine/internal";
-import { Simulation } from "@kvs/sim";
+import { Simulation, type TraceLine } from "@kvs/sim";
 import { encodeBatch } from "@kvs/txn/internal";
 import { expect, test } from "vitest";
 import { fixtureSize, seeds } from "../../../../tools/toolchain/seeds.ts";
@@ -10,6 +10,7 @@ import { type ClusterNode } from "../../src/replication/cluster-options.ts";
 import { NodeFile } from "../../src/replication/membership/node-file.ts";
 import { ReplicaState } from "../../src/replication/replica-state.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
+import { join, roleOf } from "./growth.ts";
 
 test("a node that lacks more than the log still has is sent a snapshot, and goes on from there", async () => {
   await withNodes({ raft: { snapshotEntries: 60, keptEntries: 20 } }, async (world) => {
@@ -221,5 +222,39 @@ test("a node whose log began behind a store's own data refuses to start without 
     await expect(ReplicatedNode.open(environment, { cluster, store })).rejects.toMatchObject({
       code: "SERVER_LOST_DATA",
     });
+  });
+});
+
+test("the sender and the receiver of a snapshot report its start, progress, restart and end", async () => {
+  const logs: Record<string, string[]> = { n1: [], n2: [] };
+  const onTrace = ({ host, message }: TraceLine): void => {
+    if (message.includes("copy of the data")) logs[host]!.push(message);
+  };
+  const raft = { snapshotEntries: 20, keptEntries: 2 };
+  await withNodes({ names: ["n1"], spares: ["n2"], raft, onTrace }, async (world) => {
+    const { simulation, environment, node, until } = world;
+    const app = await world.app(await world.leader());
+    for (let at = 0; at < 60; at++)
+      await app.kv.put(`key ${at}`, environment.random.fill(new Uint8Array(110_000)));
+    simulation.network.configure({ bandwidthBytesPerSecond: 500_000 });
+    const sent = () => node("n1").status().members[1]?.copy;
+
+    await join(world, "n2");
+    await until(() => (sent()?.copiedBytes ?? 0) > 2 << 20);
+    const received = node("n2").status().copy!;
+    expect(received.totalBytes).toBe(sent()!.totalBytes);
+    expect(received.copiedBytes).toBeGreaterThanOrEqual(sent()!.copiedBytes);
+    world.kill("n2");
+    await world.restart("n2");
+    await until(() => roleOf(world, "n1", "n2") === "voter");
+
+    expect([sent(), node("n2").status().copy]).toEqual([undefined, undefined]);
+  });
+
+  const stepsOf = (verb: string, ...steps: string[]): string[] =>
+    steps.map((step) => `${step} ${verb} a copy of the data`);
+  expect(logs).toEqual({
+    n1: stepsOf("sending", "started", "restarted", "still", "finished"),
+    n2: stepsOf("receiving", "started", "started", "still", "finished"),
   });
 });

@@ -5,7 +5,14 @@ import {
   type NodeLocation,
   type NodeRecord,
 } from "@kvs/protocol";
-import { type Configuration, type NodeId, type RaftNode, membersOf } from "@kvs/raft/internal";
+import {
+  type Configuration,
+  type NodeId,
+  type RaftNode,
+  membersOf,
+  snapshotProgress,
+} from "@kvs/raft/internal";
+import { copyStatus } from "../../base/copy-status.ts";
 import { locationOf, preferredRegionOf } from "./location.ts";
 import { type MemberList } from "./membership-store.ts";
 
@@ -176,6 +183,7 @@ export class Roster {
         isLeader: id === leader,
         hasJoined: node?.hasJoined === true,
         ...this.#progressOf(id, core),
+        ...copyStatus(snapshotProgress(core.state, id)),
         ...(id === this.self ? this.location : locationOf(node ?? {})),
       };
     });
@@ -192,6 +200,7 @@ export class Roster {
       nextId: this.#nextId,
       members: members.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
       ...(preferredRegion !== undefined && { preferredRegion }),
+      ...copyStatus(snapshotProgress(core.state, this.self)),
     };
   }
 
