@@ -298,6 +298,16 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return status;
   }
 
+  /** See `NodeConnections.hasLocalRequest`. */
+  noteLocalRequest(): void {
+    this.#nodes.hasLocalRequest = true;
+  }
+
+  /** As `NodeConnections.preferLeader`. */
+  preferLeader(status: ClusterStatus): Promise<ClusterStatus> {
+    return this.#nodes.preferLeader(status);
+  }
+
   /** The path for reads with these options. @throws {KvsError} `BAD_OPTION`. */
   readPath(options?: ReadOptions): RequestPath {
     return this.#readPaths.get(options);

@@ -15,6 +15,8 @@
  *    a primary that a forced promotion has replaced may keep responding.
  * 6. A web page asks a node at most once a second, and never twice at once, because a browser
  *    delays each new connection longer the more are being opened.
+ * 7. A node that is cut off from its peers still serves some requests promptly, such as its status.
+ *    So `findLeader` asks the others although nothing is late.
  *
  * Closing a connection after a short silence would resend its whole load to a server that may only
  * be overloaded. TCP's keepalive is no help either: Node.js sends ten probes a second apart, and
@@ -120,6 +122,21 @@ export class LeaderScout {
     this.#askOtherSite(STATUS_MS);
   }
 
+  /** Rule 7. Resolves with the leader's status, or with `undefined` within `STATUS_MS`. */
+  findLeader(except: HostAddress | undefined): Promise<ClusterStatus | undefined> {
+    const { topology } = this.#options;
+    const others = topology.addresses.filter((each) => !except || !isSame(each, except));
+    const { promise, resolve, reject } = Promise.withResolvers<ClusterStatus | undefined>();
+    // The timer also keeps the process alive, because no request is pending meanwhile.
+    const timer = this.#environment.clock.schedule(STATUS_MS, () => resolve(undefined));
+    const asked = others.slice(0, ASKED_MAX).map(async (address) => {
+      const status = await this.#ask(address, STATUS_MS);
+      if (status?.role === "leader" && topology.isUsable(status, address)) resolve(status);
+    });
+    Promise.all(asked).then(() => resolve(undefined), reject);
+    return promise.finally(() => timer.cancel());
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -161,7 +178,7 @@ export class LeaderScout {
       isSilent ? waitedMs * SILENT_ASK_SHARE : Math.max(STATUS_MS, waitedMs * ASK_SHARE),
     );
     for (const channel of channels) {
-      if (this.#isMute(channel, nowMs)) this.#ask(channel.address, STATUS_MS);
+      if (this.#isMute(channel, nowMs)) void this.#ask(channel.address, STATUS_MS);
     }
   }
 
@@ -171,7 +188,7 @@ export class LeaderScout {
 
   #askOthers(all: readonly HostAddress[], late: readonly HostAddress[], intervalMs: number): void {
     const others = all.filter((each) => !late.some((address) => isSame(each, address)));
-    for (const address of others.slice(0, ASKED_MAX)) this.#ask(address, intervalMs);
+    for (const address of others.slice(0, ASKED_MAX)) void this.#ask(address, intervalMs);
     this.#askOtherSite(Math.max(intervalMs, STATUS_MS));
   }
 
@@ -181,7 +198,7 @@ export class LeaderScout {
     const seeds = otherSeeds.filter(
       (seed) => this.#timelines.get(describeHost(seed)) !== timelineStart,
     );
-    if (seeds.length > 0) this.#ask(seeds[this.#seedTurn++ % seeds.length]!, intervalMs);
+    if (seeds.length > 0) void this.#ask(seeds[this.#seedTurn++ % seeds.length]!, intervalMs);
   }
 
   /** The late channels and their delays. Stops watching channels without pending requests. */
@@ -210,55 +227,71 @@ export class LeaderScout {
   }
 
   /** Requests a node's status over a new connection, at most once in `intervalMs`. */
-  #ask(address: HostAddress, intervalMs: number): void {
+  async #ask(address: HostAddress, intervalMs: number): Promise<ClusterStatus | undefined> {
     const name = describeHost(address);
     const nowMs = this.#environment.clock.monotonicMs();
     const elapsedMs = nowMs - (this.#askedMs.get(name) ?? -Infinity);
-    if (elapsedMs < intervalMs) return;
+    if (elapsedMs < intervalMs) return undefined;
     if (this.#options.isWeb) {
-      if (elapsedMs < STATUS_MS || this.#asking.has(name)) return;
+      if (elapsedMs < STATUS_MS || this.#asking.has(name)) return undefined;
       this.#asking.add(name);
     }
     this.#askedMs.set(name, nowMs);
-    this.#askOnce(address)
-      .catch((error: unknown) => {
-        if (!isKvsError(error)) throw error; // otherwise the node is unreachable, or refuses
-      })
-      .finally(() => this.#asking.delete(name));
+    try {
+      return await this.#askOnce(address);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return undefined; // the node is unreachable, or refuses
+    } finally {
+      this.#asking.delete(name);
+    }
   }
 
-  async #askOnce(address: HostAddress): Promise<void> {
+  async #askOnce(address: HostAddress): Promise<ClusterStatus | undefined> {
     const { clock } = this.#environment;
     const nowMs = clock.monotonicMs();
     const suspects = [...this.#watched].filter(
       (channel) => isSame(channel.address, address) && this.#isMute(channel, nowMs),
     );
     const ids = suspects.flatMap(({ connectionId }) => connectionId ?? []);
+    const { promise, resolve } = Promise.withResolvers<ClusterStatus | undefined>();
     const handlers: ChannelHandlers = {
       ...NO_HANDLERS,
-      onResponses: (reader, from) => this.#handleStatus(reader, from, suspects),
+      onResponses: (reader, from) => {
+        if (reader.next() && reader.id === STATUS_ID)
+          resolve(this.#handleStatus(reader, from, suspects));
+      },
     };
     const channel = await this.#options.dialer.dial(address, STATUS_MS, handlers, {
       suspects: ids,
     });
     if (channel.isAlive) channel.send(statusRequest());
-    scheduleUpkeep(clock, STATUS_MS, () => channel.close());
+    scheduleUpkeep(clock, STATUS_MS, () => {
+      channel.close();
+      resolve(undefined);
+    });
+    return promise;
   }
 
   /** @param suspects Other channels to the node that just responded, which may be dead. */
-  #handleStatus(reader: FrameReader, from: Channel, suspects: readonly Channel[]): void {
-    if (!reader.next() || reader.id !== STATUS_ID) return;
+  #handleStatus(
+    reader: FrameReader,
+    from: Channel,
+    suspects: readonly Channel[],
+  ): ClusterStatus | undefined {
     from.close();
     const nowMs = this.#environment.clock.monotonicMs();
     for (const channel of suspects) {
       if (from.aliveSuspects.includes(channel.connectionId ?? "")) channel.markAlive(nowMs);
       else if (this.#isMute(channel, nowMs)) channel.abandon(deadConnectionError());
     }
-    if (this.#isClosed || reader.code !== ResponseStatus.OK) return; // no status to use
-    this.#options.learn(readClusterStatus(reader.bytes()), from.address);
+    if (this.#isClosed || reader.code !== ResponseStatus.OK) return undefined;
+    const status = readClusterStatus(reader.bytes());
+    this.#options.learn(status, from.address);
     if (from.isStandby !== true)
       this.#timelines.set(describeHost(from.address), from.timelineStart);
     this.#leaveDeposed(nowMs);
+    return status;
   }
 }
 

@@ -15,8 +15,8 @@ import { Topology } from "./topology.ts";
 
 /** How often the client refreshes the members from the node that receives its requests. */
 const LEARN_MS = 60_000;
-/** The same interval while the store is new, so that the client soon learns its id. */
-const NEW_STORE_MS = 1000;
+/** The same interval after a local request, and while the store is new and has no id yet. */
+const LEARN_SOON_MS = 1000;
 
 export interface NodeHandlers extends PoolHandlers {
   /** Requests the cluster status over this channel. */
@@ -46,7 +46,13 @@ export interface NodeOptions {
 export class NodeConnections {
   readonly pool: ConnectionPool;
   readonly members: MemberChannels;
+  /**
+   * Whether a request that needs no leader was sent since the last periodic status request. Such a
+   * request never fails with `NOT_LEADER`, so only the status reveals a node that is cut off.
+   */
+  hasLocalRequest = false;
   readonly #topology: Topology;
+  readonly #hasSeveralHosts: boolean;
   readonly #scout: LeaderScout;
   readonly #handlers: NodeHandlers;
   /** The channel and the time of the last periodic status request. */
@@ -65,6 +71,7 @@ export class NodeConnections {
     const notify = createNotifier((call) => clock.defer(call), onEvent);
     const dialer = new Dialer(environment, options);
     this.#topology = topology;
+    this.#hasSeveralHosts = hosts.length > 1;
     this.#handlers = handlers;
     const shared = { topology, dialer, settings };
     const watchDial = (address: HostAddress, distanceMs: number): (() => void) =>
@@ -110,11 +117,30 @@ export class NodeConnections {
   #learnIfDue(nowMs: number): void {
     const channel = this.pool.pick();
     if (channel === undefined) return;
-    const intervalMs = this.#topology.awaitsStoreId ? NEW_STORE_MS : LEARN_MS;
+    const { hasLocalRequest } = this;
+    const intervalMs = hasLocalRequest || this.#topology.awaitsStoreId ? LEARN_SOON_MS : LEARN_MS;
     if (channel === this.#learntFrom && nowMs - this.#learntMs < intervalMs) return;
     this.#learntFrom = channel;
     this.#learntMs = nowMs;
-    this.#refreshFrom(channel);
+    this.hasLocalRequest = false;
+    this.#refreshFrom(channel, hasLocalRequest);
+  }
+
+  /**
+   * Replaces the status of a node that knows no leader with the leader's, if another node leads. A
+   * URL with one host may be meant to show that node's view, so its status is never replaced.
+   */
+  async preferLeader(status: ClusterStatus): Promise<ClusterStatus> {
+    const address = this.pool.pick()?.address;
+    return (this.#hasSeveralHosts && (await this.#findLeader(status, address))) || status;
+  }
+
+  #findLeader(
+    status: ClusterStatus,
+    via: HostAddress | undefined,
+  ): Promise<ClusterStatus | undefined> | undefined {
+    const isLost = status.leaderName === undefined && !status.isStandby && !this.#topology.isDirect;
+    return isLost ? this.#scout.findLeader(via) : undefined;
   }
 
   /** Refreshes the member list if a node reports a newer version of it. */
@@ -138,9 +164,12 @@ export class NodeConnections {
     }
   }
 
-  #refreshFrom(channel: Channel): void {
+  #refreshFrom(channel: Channel, seeksLeader = false): void {
     this.#handlers.requestStatus(channel).then(
-      (status) => this.#learn(status, channel.address),
+      (status) => {
+        this.#learn(status, channel.address);
+        return seeksLeader ? this.#findLeader(status, channel.address) : undefined;
+      },
       (error: unknown) => {
         if (!isKvsError(error)) throw error; // otherwise the node is unreachable, or refuses
         if (!channel.isAlive) this.#learntFrom = undefined; // the next sweep asks another

@@ -57,7 +57,8 @@ const PROMOTE_OPTIONS: KnownOptions<PromoteOptions> = new KnownOptions("promote"
 /** Inspects and manages the nodes of a cluster. A single server is a cluster of one. */
 export interface Cluster {
   /**
-   * Returns the cluster's status as seen by the responding node, which is normally the leader.
+   * Returns the cluster's status as seen by the responding node, which is normally the leader. If
+   * that node knows no leader and the URL has several hosts, the client asks the other nodes too.
    *
    * @example
    * ```ts
@@ -161,7 +162,7 @@ export class RemoteCluster implements Cluster {
   }
 
   async getClusterStatus(): Promise<ClusterStatus> {
-    return this.#calls.execute({ type: "clusterStatus" }, {});
+    return this.#dispatcher.preferLeader(await this.#calls.execute({ type: "clusterStatus" }, {}));
   }
 
   async getLeader(): Promise<ClusterMember | undefined> {
@@ -181,8 +182,10 @@ export class RemoteCluster implements Cluster {
         () => undefined,
       );
       const isLeading = status.role === "leader" || status.leaderName === undefined;
-      if (isLeading || left === 1)
-        return status.members.filter(({ isActive }) => isActive === true);
+      if (!isLeading && left > 1) continue;
+      this.#dispatcher.noteLocalRequest();
+      const { members } = await this.#dispatcher.preferLeader(status);
+      return members.filter(({ isActive }) => isActive === true);
     }
   }
 

@@ -52,7 +52,8 @@ export class RemoteExecutor implements DatabaseExecutor {
     request: R,
     { consistency, span, at, claims, lease, shutdown }: CallerContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
-    const { scope, kind } = REQUEST_FORMATS[request.type];
+    const { scope, kind, isOfNode } = REQUEST_FORMATS[request.type];
+    if (scope === "cluster" || isOfNode) this.dispatcher.noteLocalRequest();
     const isRead = scope === "data" && !kind.isWrite;
     const plain = isRead ? this.dispatcher.readPath(consistency) : this.dispatcher;
     const fenced = lease === undefined ? plain : pathWithLease(plain, lease);

@@ -39,7 +39,7 @@ export interface ReadNode {
 export class Topology extends ManyFields {
   readonly #seeds: readonly HostAddress[];
   /** Whether the client keeps to the hosts of its URL, and learns of no leader or member. */
-  readonly #isDirect: boolean;
+  readonly isDirect: boolean;
   #prefersSeeds: boolean;
   /** Redirects ignored since the client last reached a leader or followed such a redirect. */
   #ignoredRedirects = 0;
@@ -70,7 +70,7 @@ export class Topology extends ManyFields {
   constructor(seeds: readonly HostAddress[], isDirect = false, prefersSeeds = false) {
     super();
     this.#prefersSeeds = prefersSeeds;
-    this.#isDirect = isDirect;
+    this.isDirect = isDirect;
     this.#seeds = seeds;
     this.#addresses = seeds;
   }
@@ -212,7 +212,7 @@ export class Topology extends ManyFields {
 
   /** Follows a redirect to this leader. */
   follow(leader: HostAddress): void {
-    if (this.#isDirect) return;
+    if (this.isDirect) return;
     if (this.#isAvoided(leader)) {
       if (++this.#ignoredRedirects <= this.#seeds.length + IGNORED_REDIRECTS) return;
       this.#ignoredRedirects = 0;
@@ -234,7 +234,7 @@ export class Topology extends ManyFields {
   learn(status: ClusterStatus, via: HostAddress): boolean {
     if (!this.isUsable(status, via)) return false;
     this.#noteStore(status);
-    if (this.#isDirect) return false;
+    if (this.isDirect) return false;
     const isPromoted = this.noteSite(status, via);
     const members = status.members.filter(({ role }) => role !== "joining").slice(0, NODES_MAX);
     const nodeCount = members.length + (status.replicas?.length ?? 0);
