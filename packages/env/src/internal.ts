@@ -40,6 +40,7 @@ export { KEY_BYTES, NONCE_BYTES, TAG_BYTES } from "./ciphers.ts";
 export { scheduleUpkeep, within, yieldTurn } from "./clock.ts";
 export { closestName } from "./closest-name.ts";
 export { CompressedConnection } from "./compressed-connection.ts";
+export { ContentionQueue, type Ticket } from "./contention-queue.ts";
 export { CopyOnWriteDisk } from "./copy-on-write-disk.ts";
 export { describeValue, quote } from "./describe-value.ts";
 export { DISK_ADVICE, RETRYABLE_DISK_CODES } from "./disk-advice.ts";
@@ -67,6 +68,7 @@ export {
 export { NonceSequence } from "./nonce-sequence.ts";
 export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
 export { poolSize } from "./pools.ts";
+export { QueuePace, crowdError } from "./queue-pace.ts";
 export { WordRandom, pick, randomId, shuffle } from "./random.ts";
 export { RELEASE, describeOlderNodes } from "./release.ts";
 export { Semaphore, type Slot } from "./semaphore.ts";
