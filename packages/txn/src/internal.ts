@@ -15,7 +15,7 @@ export {
   takeHeadroom,
 } from "./base/batch-format.ts";
 export { hasStreamReader } from "./apply/stream-settings.ts";
-export { appendAndWait, simpleCommitLog } from "./store/commit-log.ts";
+export { appendAndWait, deadlineOf, simpleCommitLog } from "./store/commit-log.ts";
 export { dropSpace } from "./base/space-drop.ts";
 export { KeySorter } from "./base/key-sorter.ts";
 export { preferredSegmentBytes, smallestSegmentBytes } from "./log/space-reservation.ts";

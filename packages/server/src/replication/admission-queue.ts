@@ -17,7 +17,7 @@
  */
 import { type Clock, type KvsError, type Timer } from "@kvs/env";
 import { protocolError } from "@kvs/protocol/internal";
-import { type Commit } from "@kvs/txn/internal";
+import { type Commit, deadlineOf } from "@kvs/txn/internal";
 import { type ApplyPace } from "./apply-pace.ts";
 import { type DiskSpace } from "./disk-space.ts";
 
@@ -98,7 +98,7 @@ export class AdmissionQueue {
     const kill = requester?.kill;
     if (kill?.aborted === true) return listener.onFailed(kill.reason);
     const sinceMs = clock.monotonicMs();
-    const deadlineMs = (kill && "deadlineMs" in kill ? kill : requester)?.deadlineMs ?? Infinity;
+    const deadlineMs = deadlineOf(requester);
     const onKill = (): void => this.#fail(waiter, kill!.reason);
     const waiter: Waiter = { commit, sinceMs, deadlineMs, onKill, timer: undefined };
     this.#waiters.add(waiter);

@@ -2,17 +2,21 @@ import {
   type Clock,
   FreshMap,
   type KvsError,
+  QueuePace,
   Semaphore,
+  type Trace,
   TurnBudget,
   assert,
+  crowdError,
   endWith,
+  noTrace,
 } from "@kvs/env/internal";
 import { type DeadlockStep, deadlockError, lockTimeoutError, tooManyWaits } from "./lock-error.ts";
 import { SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 import { type CallSite, type LockParty, type LockWait } from "./lock-wait.ts";
 import { Lock, type Wait, WaitSearch } from "./wait-graph.ts";
-import type { LockKeySet } from "../store/commit-log.ts";
+import { type LockKeySet, deadlineOf } from "../store/commit-log.ts";
 
 /** A waiter that holds or awaits more keys than this is looked for in the graph without a glance at them. */
 const GLANCE_KEYS_MAX = 64;
@@ -22,6 +26,9 @@ const GLANCE_KEYS_MAX = 64;
  * passes the lock on without any I/O, so a whole queue of them would otherwise run in one turn.
  */
 const GRANTS_PER_TURN_MAX = 64;
+
+/** A shorter queue is not worth the cost of measuring its pace. */
+const PACED_WAITS_MIN = 16;
 
 /** Only the first waits at a key note their call sites: each takes as long as ten writes. */
 const SITES_PER_KEY_MAX = 8;
@@ -38,6 +45,12 @@ export interface LockOwner extends LockParty {
   readonly age: number;
   /** The tenant or account whose share of the waits it uses. It must not change. */
   readonly shareOwner?: string | undefined;
+  /** When its caller stops retrying, if it is an attempt of a transaction: rule 8. */
+  readonly deadlineMs?: number | undefined;
+  /** Present if it repeats a failed attempt. */
+  readonly attempts?: object | undefined;
+  /** See `TransactionOptions.waitersMax`. */
+  readonly waitersMax?: number | undefined;
   /** The table's own: the entries that it holds, or held before one that follows it; `undefined`: none. */
   heldKeys?: string[] | undefined;
   /** Whether its locks come free whatever others do, once it has those that it waits for. */
@@ -82,6 +95,7 @@ export interface LockRequest {
 
 export interface LockTableOptions {
   readonly clock: Clock;
+  readonly trace?: Trace;
   /** Describes a lock key for people; default: as text in quotes. */
   readonly describeKey?: (key: string) => string;
   /** Called before anybody asks for keys or guards them. It may lock keys for those who came earlier. */
@@ -120,6 +134,7 @@ interface LockSet {
  *    place at all of its keys from the start, and entries only where it meets others.
  * 7. Of the owners that ask for all their keys at once, each waits only for earlier ones. A circle therefore needs a wait
  *    of another kind. Searching regardless would make a queue of n writes of the same keys cost n² steps.
+ * 8. `QueuePace` refuses a wait with `DEADLINE_EXCEEDED` if the lock would not reach its owner before the owner's deadline.
  *
  * Cost: an entry of a map for each key held outside of a set; a search along the circle for each wait, nothing where
  * nobody waits.
@@ -510,16 +525,15 @@ export class LockTable {
     const { owner } = request;
     const site = lock.queue.length < SITES_PER_KEY_MAX ? request.site : undefined;
     const kill = owner.requester?.kill;
-    const slot = kill?.aborted === true ? undefined : this.#waitSlots.tryTake(owner.shareOwner);
+    const sinceMs = this.#options.clock.monotonicMs();
+    const refusal = kill?.aborted === true ? kill.reason : this.#refusalAt(lock, owner, sinceMs);
+    const slot = refusal === undefined ? this.#waitSlots.tryTake(owner.shareOwner) : undefined;
     if (slot === undefined) {
       if (lock.isGuarded && lock.queue.length === 0) this.#dropGuarded(lock);
-      return Promise.reject(
-        kill?.reason ?? tooManyWaits(owner.id, this.#waitSlots, owner.shareOwner),
-      );
+      return Promise.reject(refusal ?? tooManyWaits(owner.id, this.#waitSlots, owner.shareOwner));
     }
     const span = owner.span?.child("kvs.lock_wait", { "kvs.lock.holder": lock.holder.id });
     const waiting = new Promise<void>((resolve, reject) => {
-      const [sinceMs, timer] = [this.#options.clock.monotonicMs(), undefined];
       const onKill = (): void => this.#fail(wait, kill!.reason as KvsError);
       const wait: Wait = {
         owner,
@@ -530,7 +544,7 @@ export class LockTable {
         reject,
         sinceMs,
         onKill,
-        timer,
+        timer: undefined,
         previous: undefined,
         next: undefined,
       };
@@ -545,6 +559,22 @@ export class LockTable {
     });
     if (span !== undefined) endWith(span, waiting);
     return waiting;
+  }
+
+  /** Rule 8. */
+  #refusalAt(lock: Lock, owner: LockOwner, nowMs: number): KvsError | undefined {
+    const waitingCount = lock.queue.length;
+    if (lock.pace === undefined && waitingCount < PACED_WAITS_MIN) return undefined;
+    lock.pace ??= new QueuePace(this.#options.trace ?? noTrace, nowMs);
+    const { isAutocommit, requester, attempts, waitersMax } = owner;
+    const deadlineMs =
+      isAutocommit === true ? deadlineOf(requester) : (owner.deadlineMs ?? Infinity);
+    const arrival = { waitingCount, deadlineMs, isReturning: attempts !== undefined, waitersMax };
+    const decision = lock.pace.decide(arrival, nowMs);
+    if (decision === "wait") return undefined;
+    const key = this.#describeKey(lock.key);
+    if (decision === "refuse") return crowdError(waitingCount, key);
+    return lockTimeoutError({ transaction: owner.id, key, holder: lock.holder.id, timeoutMs: 0 });
   }
 
   /** Whether anybody may wait for one who has just begun to wait, at the end of a queue. */
@@ -705,6 +735,7 @@ export class LockTable {
     lock.holder = next;
     this.#noteHeld(next, lock.key);
     const waits = this.#waitsAt(lock, next);
+    lock.pace?.noteServed(waits[0]!.sinceMs, this.#options.clock.monotonicMs());
     for (const wait of waits) this.#endWait(wait);
     if (++lock.grantCount % GRANTS_PER_TURN_MAX === 0) this.#resumeLater(lock, waits);
     else for (const wait of waits) wait.resolve();
@@ -739,7 +770,9 @@ export class LockTable {
     this.#searched = undefined;
     if (waits.size === 0) this.#waits.delete(wait.owner);
     wait.slot.release();
-    if (wait.lock.isGuarded && queue.length === 0) this.#dropGuarded(wait.lock);
+    if (queue.length > 0) return;
+    wait.lock.pace = undefined;
+    if (wait.lock.isGuarded) this.#dropGuarded(wait.lock);
   }
 
   #noteHeld(owner: LockOwner, key: string): void {

@@ -1,5 +1,5 @@
 /** Who waits for whom in a `LockTable`. A wait is for the one who holds the lock, and for all who stand before it in the queue. */
-import { type KvsError, type Slot, type Timer, assert } from "@kvs/env/internal";
+import { type KvsError, type QueuePace, type Slot, type Timer, assert } from "@kvs/env/internal";
 import type { LockOwner } from "./lock-table.ts";
 import { type CallSite } from "./lock-wait.ts";
 
@@ -61,6 +61,8 @@ export class Lock {
   /** Pending while its new holder waits for a later turn. A second request of that holder must not overtake the first. */
   resuming: Promise<void> | undefined = undefined;
   readonly queue: WaitQueue = new WaitQueue();
+  /** Set from when the queue is long until it is empty. */
+  pace: QueuePace | undefined = undefined;
 
   constructor(key: string, holder: LockOwner) {
     this.key = key;

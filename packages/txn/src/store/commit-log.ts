@@ -125,6 +125,16 @@ export interface CommitRequester {
 }
 
 /**
+ * Internal to KVS.
+ * Returns when a request will be stopped, or `Infinity` if it will not. A request that must not stop
+ * half way, such as a write in parts, has a `kill` whose `deadlineMs` is `undefined`.
+ */
+export function deadlineOf(requester: CommitRequester | undefined): number {
+  const kill = requester?.kill;
+  return (kill !== undefined && "deadlineMs" in kill ? kill : requester)?.deadlineMs ?? Infinity;
+}
+
+/**
  * The rows that one batch writes, as lock keys. A lock key is a row's tree and key, encoded as a
  * string.
  */

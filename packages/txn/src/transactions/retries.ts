@@ -6,33 +6,46 @@
  *
  * 1. A retry keeps the age of the first attempt, so it is not the victim of every deadlock.
  * 2. After two conflicts it reserves the keys and ranges that had changed, before its first read. Others who want to write
- *    there wait. After a further conflict it reserves all that it had read or written.
+ *    there wait. After a further conflict it reserves all that it had read or written. One conflict is enough if other
+ *    retries already wait for its key.
  * 3. Reservations that overlap take turns, the oldest first: two at once would end in a deadlock. Writers that waited for
  *    one reservation go before the next, so a queue of retries does not starve them.
  *    A reservation ends when its commit has a position in the log, if those that wait for it may follow that commit.
  * 4. A reservation expires, because its client may stall. It only spares conflicts: validation stays the same.
+ * 5. A retry never runs without its turn, because it would only fail the others. If its request cannot wait any longer,
+ *    it fails at once, and the next attempt has the same position.
+ * 6. `QueuePace` refuses a retry that would not get its turn before its caller's deadline.
  */
-import { type Clock, type Timer, assert, sleep } from "@kvs/env/internal";
+import {
+  type Clock,
+  QueuePace,
+  type Timer,
+  type Trace,
+  TurnBudget,
+  assert,
+  crowdError,
+  sleep,
+  yieldTurn,
+} from "@kvs/env/internal";
 import { type ConflictWindow } from "../isolation/conflict-window.ts";
 import { type LockKeyRange, isInRange } from "../isolation/lock-key.ts";
 import { type GuardedKeys } from "../isolation/lock-guards.ts";
 import { type LockTable } from "../isolation/lock-table.ts";
 import { type Footprint } from "../isolation/read-set.ts";
+import { transactionError } from "../isolation/transaction-error.ts";
 import { type Transaction } from "./transaction.ts";
 
 const CONFLICTS_BEFORE_RESERVING = 2;
 /** A reservation lasts twice as long as an attempt without one did, within these bounds. Writers wait 5 s for a lock. */
 const RESERVATION_MS_MIN = 500;
 const RESERVATION_MS_MAX = 4000;
-/** A retry that has waited so long for its turn runs without a reservation. */
-const TURN_WAIT_MS = 2000;
+/** The time that a caller is assumed to have for all its attempts, unless it names its own. */
+export const DEADLINE_MS_DEFAULT = 30_000;
 /** How long a reservation waits for the writers that an earlier one held up. */
 const WRITERS_WAIT_MS = 200;
 /** Of one reservation. Each request for a lock looks through the ranges of all reservations. */
 const POINTS_MAX = 4096;
 const RANGES_MAX = 64;
-/** Failed attempts are remembered for ten times the longest pause of `Database.transaction`. */
-const REMEMBERED_MS = 5000;
 /** Failed attempts that are remembered, and their keys and ranges, together: some 10 MB. */
 const REMEMBERED_SIZE_MAX = 100_000;
 
@@ -50,11 +63,26 @@ export interface Attempts {
    * its first read, so that other writers wait.
    */
   readonly contended: Footprint;
+  /** Whether an attempt has asked for its turn. Rule 6 then refuses no later one. */
+  readonly hasQueued: boolean;
+  /** When the caller stops retrying. Its attempts are remembered until then. */
+  readonly deadlineMs: number;
+}
+
+/** The times of one attempt. See the members of `BeginOptions` with these names. */
+export interface RetryTimes {
+  readonly timeLeftMs?: number | undefined;
+  readonly waitMsMax?: number | undefined;
 }
 
 interface FailedAttempt extends Attempts {
   readonly database: string;
-  readonly endedMs: number;
+}
+
+/** The reservations that wait for each other, directly or not. */
+interface Line {
+  waitingCount: number;
+  pace: QueuePace | undefined;
 }
 
 interface Reservation {
@@ -64,7 +92,10 @@ interface Reservation {
   /** Ends the wait for its turn. */
   readonly admit: () => void;
   /** Ends that wait, and later the reservation. */
-  timer: Timer;
+  timer?: Timer;
+  readonly sinceMs: number;
+  /** Absent unless it has waited, or another has waited for it. */
+  line?: Line;
   /** While it waits: one reservation that it overlaps, and that goes first. */
   blocker?: Reservation | undefined;
   /** The reservations whose `blocker` it is. Only these are examined when it is released. */
@@ -73,8 +104,10 @@ interface Reservation {
 
 export interface RetriesDependencies {
   readonly clock: Clock;
+  readonly trace: Trace;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
+  describeKey(lockKey: string): string;
   /** Guards the keys, and waits a short while for those who hold some of them. */
   guard(transaction: Transaction, keys: GuardedKeys): Promise<void>;
 }
@@ -107,7 +140,8 @@ export class Retries {
   noteConflict(transaction: Transaction, lockKey: string | undefined): void {
     if (transaction.options.database === undefined) return;
     const before = attemptsOf(transaction);
-    const conflictCount = before.conflictCount + 1;
+    const leastCount = this.#hasLineAt(lockKey) ? CONFLICTS_BEFORE_RESERVING : 1;
+    const conflictCount = Math.max(before.conflictCount + 1, leastCount);
     if (conflictCount < CONFLICTS_BEFORE_RESERVING) {
       transaction.attempts = { ...before, conflictCount };
       return;
@@ -125,18 +159,21 @@ export class Retries {
     transaction.attempts = { ...before, conflictCount, contended };
   }
 
+  #hasLineAt(lockKey: string | undefined): boolean {
+    if (lockKey === undefined || this.#waiting.length === 0) return false;
+    return this.#holding.values().some((held) => held.blocked.size > 0 && covers(held, lockKey));
+  }
+
   /** Call it for every transaction that ends. @param hasFailed Whether it ended against its caller's will. */
   noteEnd(transaction: Transaction, hasFailed: boolean): void {
     if (transaction.attempts !== undefined) this.#release(transaction);
     const { database } = transaction.options;
     if (!hasFailed || database === undefined) return;
     const attempts = attemptsOf(transaction);
-    const endedMs = this.#deps.clock.monotonicMs();
     // A reservation may have made the attempt longer: its body may wait for a write that it holds up.
-    const ownMs =
-      attempts.conflictCount > CONFLICTS_BEFORE_RESERVING ? 0 : endedMs - transaction.beganMs;
+    const ownMs = attempts.hasQueued ? 0 : this.#deps.clock.monotonicMs() - transaction.beganMs;
     const durationMs = Math.max(attempts.durationMs, ownMs);
-    this.#failed.set(transaction.id, { ...attempts, durationMs, database, endedMs });
+    this.#failed.set(transaction.id, { ...attempts, durationMs, database });
     this.#failedSize += sizeOf(attempts);
     this.#forgetOld();
   }
@@ -153,29 +190,41 @@ export class Retries {
     return true;
   }
 
-  /** Rules 2 to 4, for a transaction that has done nothing yet. @returns `undefined` if it reserves nothing. */
-  reserve(transaction: Transaction): Promise<void> | undefined {
-    const { attempts } = transaction;
+  /** Rules 2 to 6, for a transaction that has done nothing yet. @returns `undefined` if it reserves nothing. */
+  reserve(
+    transaction: Transaction,
+    { timeLeftMs, waitMsMax = Infinity }: RetryTimes,
+  ): Promise<void> | undefined {
+    const { attempts, beganMs, options } = transaction;
+    transaction.deadlineMs = timeLeftMs === undefined ? undefined : beganMs + timeLeftMs;
     if (attempts === undefined || sizeOf(attempts) === 1) return undefined;
-    return this.#reserve(transaction, attempts);
+    // A transaction is idle while it waits here.
+    const waitMs = Math.min(timeLeftMs ?? DEADLINE_MS_DEFAULT, waitMsMax, options.timeoutMs / 2);
+    return this.#reserve(transaction, attempts, Math.max(0, waitMs));
   }
 
-  async #reserve(transaction: Transaction, { contended, durationMs }: Attempts): Promise<void> {
+  async #reserve(transaction: Transaction, attempts: Attempts, waitMs: number): Promise<void> {
     const { clock, locks } = this.#deps;
+    const { contended, durationMs } = attempts;
     const { points, ranges } = contended;
     const { promise: turn, resolve: admit } = Promise.withResolvers<void>();
-    const waitMs = Math.min(TURN_WAIT_MS, transaction.options.timeoutMs / 2);
-    const timer = clock.schedule(waitMs, () => this.#release(transaction));
-    const blocked = new Set<Reservation>();
-    const reservation = { transaction, points: new Set(points), ranges, admit, timer, blocked };
+    const reservation: Reservation = {
+      transaction,
+      points: new Set(points),
+      ranges,
+      admit,
+      sinceMs: clock.monotonicMs(),
+      blocked: new Set(),
+    };
+    transaction.attempts = { ...attempts, hasQueued: true };
     this.#waiting.splice(this.#indexOf(transaction), 0, reservation);
     this.#admitOrBlock(reservation);
+    if (reservation.blocker !== undefined) this.#joinLine(reservation, attempts, waitMs);
     await turn;
+    await TurnBudget.of(clock).begin();
     if (!this.#holding.has(transaction)) return;
-    const endMs = clock.monotonicMs() + WRITERS_WAIT_MS;
     const writers = locks.waitersAt((lockKey) => covers(reservation, lockKey));
-    while (writers.some((writer) => locks.isWaiting(writer)) && clock.monotonicMs() < endMs)
-      await sleep(clock, 1);
+    await pollUntil(clock, () => !writers.some((each) => locks.isWaiting(each)), WRITERS_WAIT_MS);
     if (!this.#holding.has(transaction)) return;
     const inRanges = (lockKey: string): boolean =>
       ranges.some((range) => isInRange(lockKey, range));
@@ -193,6 +242,31 @@ export class Retries {
     });
   }
 
+  /** Rules 5 and 6, for a reservation that has to wait. */
+  #joinLine(reservation: Reservation, { contended, hasQueued }: Attempts, waitMs: number): void {
+    const { clock, trace } = this.#deps;
+    const { transaction, blocker, sinceMs } = reservation;
+    const line = (reservation.line = blocker!.line ??= { waitingCount: 0, pace: undefined });
+    const waitingCount = line.waitingCount++;
+    const describe = (): string =>
+      this.#deps.describeKey(contended.points[0] ?? contended.ranges[0]!.from);
+    line.pace ??= new QueuePace(trace, sinceMs);
+    const { id, waitersMax } = transaction;
+    const deadlineMs = deadlineOf(transaction);
+    const arrival = { waitingCount, deadlineMs, isReturning: hasQueued, waitersMax };
+    const decision = line.pace.decide(arrival, sinceMs);
+    if (decision === "refuse") {
+      void transaction.rollback();
+      throw crowdError(waitingCount, describe());
+    }
+    const stopWaiting = (): void => {
+      const message = `transaction ${id} is still waiting for its turn at ${describe()}; retry the transaction`;
+      transaction.abort(transactionError("TXN_CONFLICT", message, { transaction: id }));
+    };
+    if (decision === "retry") stopWaiting();
+    else reservation.timer = clock.schedule(waitMs, stopWaiting);
+  }
+
   /** Rule 3. The blocker is the nearest older waiter if possible, so the waiters for one key form a chain. */
   #admitOrBlock(reservation: Reservation): void {
     const index = this.#indexOf(reservation.transaction);
@@ -206,10 +280,16 @@ export class Retries {
       reservation.blocker.blocked.add(reservation);
       return;
     }
-    this.#waiting.splice(index, 1);
+    reservation.line?.pace!.noteServed(reservation.sinceMs, this.#deps.clock.monotonicMs());
     this.#holding.set(reservation.transaction, reservation);
-    reservation.timer.cancel();
-    reservation.admit();
+    this.#endWait(reservation, index);
+  }
+
+  #endWait({ line, timer, admit }: Reservation, index: number): void {
+    this.#waiting.splice(index, 1);
+    if (line !== undefined && --line.waitingCount === 0) line.pace = undefined;
+    timer?.cancel();
+    admit();
   }
 
   /** The index that a transaction has, or would have, among those that wait. */
@@ -229,18 +309,17 @@ export class Retries {
     const index = this.#indexOf(transaction);
     const reservation = this.#holding.get(transaction) ?? this.#waiting[index];
     if (reservation?.transaction !== transaction) return;
-    if (!this.#holding.delete(transaction)) this.#waiting.splice(index, 1);
+    if (this.#holding.delete(transaction)) reservation.timer?.cancel();
+    else this.#endWait(reservation, index);
     reservation.blocker?.blocked.delete(reservation);
-    reservation.timer.cancel();
-    reservation.admit();
     for (const next of reservation.blocked) this.#admitOrBlock(next);
     reservation.blocked.clear();
   }
 
   #forgetOld(): void {
-    const oldestMs = this.#deps.clock.monotonicMs() - REMEMBERED_MS;
+    const nowMs = this.#deps.clock.monotonicMs();
     for (const [id, failed] of this.#failed) {
-      if (failed.endedMs >= oldestMs && this.#failedSize <= REMEMBERED_SIZE_MAX) return;
+      if (failed.deadlineMs >= nowMs && this.#failedSize <= REMEMBERED_SIZE_MAX) return;
       this.#forget(id, failed);
     }
   }
@@ -251,8 +330,30 @@ export class Retries {
   }
 }
 
-function attemptsOf({ attempts, age }: Transaction): Attempts {
-  return attempts ?? { age, conflictCount: 0, durationMs: 0, contended: NOTHING };
+/**
+ * Waits until a condition holds, for at most `timeoutMs`. Most conditions hold by the end of the
+ * turn, so the first check needs no timer, which would take a millisecond.
+ */
+export async function pollUntil(
+  clock: Clock,
+  holds: () => boolean,
+  timeoutMs: number,
+): Promise<void> {
+  if (holds()) return;
+  const endMs = clock.monotonicMs() + timeoutMs;
+  await yieldTurn(clock);
+  while (!holds() && clock.monotonicMs() < endMs) await sleep(clock, 1);
+}
+
+function attemptsOf(transaction: Transaction): Attempts {
+  const { attempts, age } = transaction;
+  if (attempts !== undefined) return attempts;
+  const deadlineMs = deadlineOf(transaction);
+  return { age, conflictCount: 0, durationMs: 0, contended: NOTHING, hasQueued: false, deadlineMs };
+}
+
+function deadlineOf({ deadlineMs, attempts, beganMs }: Transaction): number {
+  return deadlineMs ?? attempts?.deadlineMs ?? beganMs + DEADLINE_MS_DEFAULT;
 }
 
 function sizeOf({ contended }: Attempts): number {

@@ -1,5 +1,6 @@
 import { type Environment, backoffDelayMs, isKvsError, sleep } from "@kvs/env/internal";
 import { type TransactionOptions } from "../isolation/transaction-options.ts";
+import { DEADLINE_MS_DEFAULT } from "./retries.ts";
 import { type Transaction } from "./transaction.ts";
 import { type Transactions } from "./transactions.ts";
 
@@ -14,7 +15,6 @@ export interface RetryOptions extends Pick<
   readonly deadlineMs?: number | undefined;
 }
 
-const DEADLINE_MS_DEFAULT = 30_000;
 /** The pause before a retry is a random fraction of this delay. */
 const RETRY = { firstMs: 2, maxMs: 500 };
 
@@ -31,7 +31,7 @@ export async function runTransaction<R>(
     try {
       // Only a transaction that names a database passes its priority on.
       transaction = transactions.begin({ ...options, database: "", retryOf: transaction?.id });
-      await transactions.reserve(transaction);
+      await transactions.reserve(transaction, { timeLeftMs: endMs - clock.monotonicMs() });
       const result = await body(transaction);
       await transaction.commit();
       return result;

@@ -148,6 +148,8 @@ export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposa
    * attempts conflicted. Only `Retries` changes it.
    */
   attempts: Attempts | undefined;
+  /** Internal to KVS. See `LockOwner.deadlineMs`. Only `Retries` changes it. */
+  deadlineMs: number | undefined = undefined;
   /** Internal to KVS. Its slot among the open transactions. */
   readonly slot: Slot;
   /** Whether the caller has rolled the transaction back. */
@@ -198,6 +200,11 @@ export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposa
 
   get shareOwner(): string | undefined {
     return this.options.shareOwner;
+  }
+
+  /** Internal to KVS. */
+  get waitersMax(): number | undefined {
+    return this.options.waitersMax;
   }
 
   get isOpen(): boolean {

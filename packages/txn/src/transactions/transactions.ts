@@ -10,7 +10,6 @@ import {
   TurnBudget,
   scheduleUpkeep,
   shortcutsOf,
-  sleep,
   assert,
   requireBytes,
 } from "@kvs/env/internal";
@@ -43,7 +42,7 @@ import { type KeySpaces } from "../isolation/forgotten-writes.ts";
 import { HotKeys } from "../commit/hot-keys.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import { ProposedRows } from "../commit/proposed-rows.ts";
-import { type Attempts, Retries } from "./retries.ts";
+import { type Attempts, Retries, type RetryTimes, pollUntil } from "./retries.ts";
 import { RewriteMemory } from "../commit/rewrite-memory.ts";
 import { Transaction } from "./transaction.ts";
 import { type TransactionContext, type TransactionSource } from "./transaction-context.ts";
@@ -182,6 +181,7 @@ export class Transactions extends ManyFields {
     this.#epoch = random.nextUint32().toString(36);
     this.#locks = new LockTable({
       clock,
+      trace: environment.trace,
       describeKey: (lockKey) => this.#describe(lockKey),
       beforeAsking: () => this.#pipeline.lockBlindWrites(),
       waitsMax: options.lockWaitsMax,
@@ -289,14 +289,16 @@ export class Transactions extends ManyFields {
 
   /**
    * Internal to KVS.
-   * Reserves the keys and ranges on which earlier attempts conflicted, for a retry that has just
+   * Reserves the keys and ranges on which earlier attempts conflicted, for an attempt that has just
    * begun. Other writers then wait for those keys, until the transaction ends or the reservation
    * expires. Do not use the transaction until the call has finished.
    *
    * @returns `undefined` if there is nothing to reserve.
+   * @throws {KvsError} `DEADLINE_EXCEEDED` if too many retries wait for those keys. The transaction
+   *   has ended then.
    */
-  reserve(transaction: Transaction): Promise<void> | undefined {
-    return this.#retries.reserve(transaction);
+  reserve(transaction: Transaction, times: RetryTimes = {}): Promise<void> | undefined {
+    return this.#retries.reserve(transaction, times);
   }
 
   #join(id: string): Transaction {
@@ -463,13 +465,8 @@ export class Transactions extends ManyFields {
     const { clock } = this.#environment;
     this.#locks.guard(transaction, keys);
     this.#order?.lookAgain(); // its commit must not wait for a write that now waits for it
-    const endMs = clock.monotonicMs() + PRIORITY_WAIT_MS;
-    while (
-      this.#locks.heldByOthers(transaction, keys) !== undefined &&
-      clock.monotonicMs() < endMs
-    ) {
-      await sleep(clock, 1);
-    }
+    const isFree = (): boolean => this.#locks.heldByOthers(transaction, keys) === undefined;
+    await pollUntil(clock, isFree, PRIORITY_WAIT_MS);
   }
 
   /**
@@ -711,8 +708,10 @@ export class Transactions extends ManyFields {
   #makeRetries(): Retries {
     return new Retries({
       clock: this.#environment.clock,
+      trace: this.#environment.trace,
       locks: this.#locks,
       window: this.#window,
+      describeKey: (lockKey) => this.#describe(lockKey),
       guard: (transaction, keys) => this.#guard(transaction, keys),
     });
   }

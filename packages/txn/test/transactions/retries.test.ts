@@ -1,3 +1,4 @@
+import { noTrace } from "@kvs/env/internal";
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
 import { type ConflictWindow } from "../../src/isolation/conflict-window.ts";
@@ -10,6 +11,8 @@ test("retries that reserve one key go oldest first, with a linear number of over
   const order: number[] = [];
   const retries = new Retries({
     clock,
+    trace: noTrace,
+    describeKey: String,
     locks: new LockTable({ clock }),
     window: {} as ConflictWindow,
     guard: async ({ age }) => void order.push(age),
@@ -17,12 +20,13 @@ test("retries that reserve one key go oldest first, with a linear number of over
   const attempts = { durationMs: 0, contended: { points: ["hot"], ranges: [] } };
   const ages = Array.from({ length: 200 }, (_, at) => (at * 77) % 200);
   const all = ages.map(
-    (age) => ({ age, attempts, options: { timeoutMs: 9000 } }) as unknown as Transaction,
+    (age) =>
+      ({ age, attempts, beganMs: 0, options: { timeoutMs: 9000 } }) as unknown as Transaction,
   );
   const has = vi.spyOn(Set.prototype, "has");
 
   const running = all.map((each) =>
-    retries.reserve(each)!.then(() => retries.noteEnd(each, false)),
+    retries.reserve(each, {})!.then(() => retries.noteEnd(each, false)),
   );
   for (const each of all) if (each.age % 3 === 1) retries.noteEnd(each, false);
   await Promise.all(running);
