@@ -11,6 +11,13 @@
  */
 import { assert, isKvsError } from "@kvs/env/internal";
 
+/** A transaction that finds no free slot waits for one in the queue of `Database.transaction`. */
+const FINAL_CODES: ReadonlySet<string> = new Set([
+  "DEADLINE_EXCEEDED",
+  "TOO_MANY_TRANSACTIONS",
+  "TXN_TOO_MANY",
+]);
+
 interface EarlyRequest {
   /** The first copy's response. Absent if the request was made after the begin had failed. */
   readonly response: Promise<unknown> | undefined;
@@ -67,7 +74,7 @@ export class UnconfirmedBegin {
     } catch (error) {
       this.hasFailed = true;
       steps.abandon();
-      const mayRepeat = isKvsError(error) && error.retryable && error.code !== "DEADLINE_EXCEEDED";
+      const mayRepeat = isKvsError(error) && error.retryable && !FINAL_CODES.has(error.code);
       if (!mayRepeat || (await this.#mayBeCommitted) === true) failure = error;
       else failure = await steps.beginAgain().catch((next: unknown) => next);
     }

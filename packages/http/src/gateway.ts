@@ -221,8 +221,11 @@ class Gateway implements HttpGateway {
   #runOnce(route: CompleteRoute, asked: Asked, database: DatabaseExecutor): Promise<Reply> {
     const id = asked.parameters.get("transaction");
     if (id === undefined) {
+      const { clock } = this.#services.environment;
+      const { deadlineMs } = asked.exchange;
       return writeOnce(asked, database, {
-        begin: (retryOf) => database.begin({ retryOf }),
+        begin: (retryOf) =>
+          database.begin({ retryOf, timeLeftMs: deadlineMs - clock.monotonicMs() }),
         run: (transaction) => route.run(new Call(asked, database, transaction)),
       });
     }

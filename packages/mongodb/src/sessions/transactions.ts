@@ -36,8 +36,11 @@ import { TransactionDependencies } from "./transaction-parts.ts";
 const OWNER_OPEN_MAX = 1000;
 /** Sessions that are remembered, each in some 500 bytes. */
 const SESSIONS_MAX = 10_000;
-/** MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. */
-const LOCK_WAIT = { lockTimeoutMs: 500 } as const;
+/**
+ * MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. But each waiting
+ * command holds one of the driver's connections, 100 by default, and the transaction that it waits for needs one too.
+ */
+const WAITS = { lockTimeoutMs: 500, waitMsMax: 500, waitersMax: 64 } as const;
 
 /** The database to which these commands are sent need not be one of the transaction. */
 const NAME_NO_DATA: ReadonlySet<string> = new Set(["bulkWrite", "getMore", "killCursors"]);
@@ -66,7 +69,7 @@ export class Transactions {
     this.#parameters = parameters;
     this.#clock = clock;
     // In MongoDB an update that matches nothing, or changes nothing, is no write.
-    const ofStore = { ...LOCK_WAIT, locksOnlyChanges: isolation === "snapshot" };
+    const ofStore = { ...WAITS, locksOnlyChanges: isolation === "snapshot" };
     this.#options = { ...ofStore, isolation };
   }
 

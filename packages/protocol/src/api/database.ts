@@ -2,6 +2,7 @@ import { type DocumentValue, toPlain } from "@kvs/codec/internal";
 import {
   type CancelSignal,
   type Clock,
+  type ContentionQueue,
   type Random,
   quote,
   throwIfCanceled,
@@ -57,8 +58,11 @@ import { type PreparedTransaction, checkGlobalId } from "../data/prepared-transa
 import { protocolError } from "../base/protocol-error.ts";
 import { ExecutorQueue, type Queue, queueNames } from "./queues/queue.ts";
 import { RawView } from "./raw-view.ts";
-import { type TransactionRunner, runTransaction } from "./transactions/run-transaction.ts";
-import { SlotWaiters } from "./transactions/slot-waiters.ts";
+import {
+  type TransactionRunner,
+  newSlotQueue,
+  runTransaction,
+} from "./transactions/run-transaction.ts";
 import {
   checkTransactionOptions,
   type Isolation,
@@ -405,7 +409,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   readonly kv: KeyValue;
   /** What `close` waits for before it closes the executor. */
   readonly runningCommits: RunningCommits;
-  readonly #slotWaiters = new SlotWaiters();
+  readonly #slots: ContentionQueue;
   readonly #deps: ExecutorDatabaseDependencies;
   readonly #readers: LiveReaders;
   readonly #declarations: Declarations;
@@ -422,6 +426,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.name = name;
     this.kv = new ExecutorKeyValue(deps.executor, deps.loginEnd);
     this.#deps = deps;
+    this.#slots = newSlotQueue(deps.clock);
     this.runningCommits = deps.commits ?? new Set();
     const declarations = (this.#declarations = new Declarations(deps.executor));
     this.#readers = {
@@ -546,20 +551,20 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R> {
     const { clock, random } = this.#deps;
     const loginEnd = this.#deps.loginEnd?.();
-    const begin: TransactionRunner["begin"] = (given, retryOf) => {
+    const begin: TransactionRunner["begin"] = (given, attempt) => {
       throwIfCanceled(loginEnd);
       // A program may replace `begin`, and then sees every attempt.
       return this.begin !== ExecutorDatabase.prototype.begin
         ? this.begin(given)
-        : this.#beginAttempt(given, retryOf);
+        : this.#beginAttempt(given, attempt);
     };
-    return runTransaction({ clock, random, begin, slotWaiters: this.#slotWaiters }, body, options);
+    return runTransaction({ clock, random, begin, slots: this.#slots }, body, options);
   }
 
   /** A retry awaits its begin, which may wait for reservations and would use up the time of the first request. */
   async #beginAttempt(
     given: Isolation | TransactionOptions,
-    retryOf: string | undefined,
+    { retryOf, timeLeftMs }: Pick<BeginOptions, "retryOf" | "timeLeftMs">,
   ): Promise<Transaction> {
     try {
       const checked = checkTransactionOptions(given);
@@ -567,6 +572,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
       const options: BeginOptions = {
         ...checked,
         retryOf,
+        timeLeftMs,
         isAhead: retryOf === undefined,
         followsCommits: isolation === "serializable" && !readOnly,
       };

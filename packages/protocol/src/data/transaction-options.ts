@@ -49,10 +49,20 @@ export interface BeginOptions extends TransactionOptions {
    */
   readonly joins?: string;
   /**
-   * The id of the failed attempt that this transaction repeats. It keeps that attempt's age, and after two conflicts it
+   * The id of the failed attempt that this transaction repeats. It keeps that attempt's age, and after conflicts it
    * reserves what conflicted, for which `begin` may wait. An id that the database does not know is ignored.
    */
   readonly retryOf?: string | undefined;
+  /**
+   * The time until the caller stops retrying. A queue that would not serve the transaction by then
+   * refuses it with `DEADLINE_EXCEEDED`.
+   */
+  readonly timeLeftMs?: number | undefined;
+  /**
+   * How long `begin` may wait for its turn. The transaction then fails with `TXN_CONFLICT`, and its
+   * retry keeps the position. It has no form on the wire.
+   */
+  readonly waitMsMax?: number | undefined;
   /** Lets a client return the transaction before its server has answered. A failure to begin then fails its requests. */
   readonly isAhead?: boolean | undefined;
   /**
@@ -171,12 +181,14 @@ export function readTransactionOptions(document: DocumentValue): BeginOptions {
 }
 
 /** The options that `Database.transaction` adds for an attempt. */
-function attemptOptions({ retryOf, followsCommits }: BeginOptions): {
+function attemptOptions({ retryOf, timeLeftMs, followsCommits }: BeginOptions): {
   readonly retryOf?: string;
+  readonly timeLeftMs?: number;
   readonly followsCommits?: true;
 } {
   return {
     ...(typeof retryOf === "string" && { retryOf }),
+    ...(typeof timeLeftMs === "number" && timeLeftMs >= 0 && { timeLeftMs }),
     ...(followsCommits === true && { followsCommits }),
   };
 }

@@ -196,7 +196,8 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     const isInternal = this.#name === this.#deps.engine.unloggedDatabase;
     if (options.followsCommits === true && !isInternal)
       transaction.startFollowing(options.retryOf === undefined ? "from-lock" : "from-start");
-    const reserving = options.joins === undefined ? transactions.reserve(transaction) : undefined;
+    const reserving =
+      options.joins === undefined ? transactions.reserve(transaction, options) : undefined;
     if (reserving !== undefined) await reserving;
     const local = new LocalTransaction(this.#name, {
       answers,

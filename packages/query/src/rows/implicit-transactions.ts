@@ -6,9 +6,10 @@
  *      ▲                                       │
  *      └───────a transaction holds a key───────┘
  *
- * 1. A shared try runs beside all other writers.
- * 2. A try that runs alone waits for the other requests of this kind in its collection, and keeps all writers out of that
- *    collection. Repeating alone would not do: an update of many documents of a busy collection would conflict every time.
+ * 1. A shared try runs beside all plain writers. Once tries have conflicted in a collection, its requests take turns
+ *    (`ContentionQueue`), so a crowd that wants the same documents needs about one try for each commit.
+ * 2. A try that runs alone has an exclusive turn, and keeps all writers out of the collection. Taking turns would not do:
+ *    an update of many documents of a busy collection would conflict every time.
  * 3. Such a try soon stops waiting for a lock of a caller's transaction, or all writers would wait for that caller, too.
  * 4. A part of a longer write keeps no plain writer out. It fails instead, and its caller cuts it into shorter parts.
  * 5. A request that is killed leaves its queue, or is rolled back, unless its commit has begun.
@@ -18,7 +19,8 @@
  */
 import {
   KvsError,
-  Mutex,
+  type Ticket,
+  ContentionQueue,
   backoffDelayMs,
   isKvsError,
   sleep,
@@ -26,7 +28,7 @@ import {
   withoutCode,
 } from "@kvs/env/internal";
 import { type RequestContext, protocolError } from "@kvs/protocol/internal";
-import { type Transaction, UNORDERED } from "@kvs/txn/internal";
+import { type Transaction, UNORDERED, deadlineOf } from "@kvs/txn/internal";
 import { type RowAccess, type WriteScope } from "./row-access.ts";
 import type { RowStore } from "./row-store.ts";
 import { rowRange } from "./rows.ts";
@@ -37,8 +39,8 @@ const SHARED_TRIES = 2;
 const LOCK_WAIT_MS = 5000;
 /** The same while others wait for the request: rules 3 and 4. It doubles, so that a request passes slow transactions too. */
 const SHORT_LOCK_WAIT_MS = 250;
-/** How long a try that is to run alone waits for the shared ones. One of them may be waiting for a caller's transaction. */
-const SHARED_WAIT_MS = 200;
+/** How long the next try waits for the running shared ones. They may be long, or waiting for a caller's transaction. */
+const STALL_MS = 200;
 /** A request gives up when so many tries have failed alone, over `LOCK_WAIT_MS`: a prepared transaction is in its way. */
 const ALONE_TRIES_MIN = 8;
 const RETRY = { firstMs: 2, maxMs: 100 };
@@ -47,35 +49,28 @@ const NO_DATABASE = "";
 
 type Body<T> = (rows: RowAccess) => Promise<T>;
 
-/** The requests under way in one collection. */
-interface Writers {
-  /** Held by the try that runs alone. */
-  readonly mutex: Mutex;
-  /** The `Try.passed` of each shared try. */
-  readonly shared: Set<Promise<unknown>>;
-  requestCount: number;
-}
-
 interface Request<T> {
-  readonly scope: WriteScope;
   readonly context: RequestContext;
   readonly body: Body<T>;
-  readonly writers: Writers;
+  /** Absent if the request is optimistic. */
+  readonly position?: Position;
   /** The id of its latest try. The next one keeps that one's age, which decides a deadlock. */
   lastTry?: string;
 }
 
-/** One run of a request's body, with its commit. */
-interface Try<T> {
-  readonly result: Promise<T>;
-  /** Resolves when the try has ended, or earlier if the next one can read its writes: rule 7. */
-  readonly passed: Promise<void>;
+/** A request's collection, and its position among the requests of that collection. */
+interface Position {
+  readonly scope: WriteScope;
+  readonly queue: ContentionQueue;
+  readonly ticket: Ticket;
 }
+
+type QueuedRequest<T> = Request<T> & { readonly position: Position };
 
 export class ImplicitTransactions {
   readonly #rows: RowStore;
   /** By the space of a collection. */
-  readonly #writers = new Map<number, Writers>();
+  readonly #queues = new Map<number, ContentionQueue>();
 
   constructor(rows: RowStore) {
     this.#rows = rows;
@@ -83,20 +78,24 @@ export class ImplicitTransactions {
 
   /** As `RowAccess.atomically`. */
   async run<T>(scope: WriteScope, context: RequestContext, body: Body<T>): Promise<T> {
-    const writers = this.#writers.get(scope.space) ?? {
-      mutex: new Mutex(),
-      shared: new Set(),
-      requestCount: 0,
-    };
-    this.#writers.set(scope.space, writers);
-    writers.requestCount++;
+    const queue = this.#queues.get(scope.space) ?? this.#addQueue(scope.space);
+    const ticket = queue.arrive(deadlineOf(context), context.kill);
     const call = this.#rows.begin(false);
     try {
-      return await this.#repeat({ scope, context, body, writers });
+      return await this.#repeat({ context, body, position: { scope, queue, ticket } });
     } finally {
       this.#rows.end(call);
-      if (--writers.requestCount === 0) this.#writers.delete(scope.space);
+      queue.leave(ticket);
     }
+  }
+
+  #addQueue(space: number): ContentionQueue {
+    const { clock, trace } = this.#rows;
+    const onIdle = (): void => void this.#queues.delete(space);
+    const subject = "this collection";
+    const queue = new ContentionQueue({ clock, trace, subject, stallMs: STALL_MS, onIdle });
+    this.#queues.set(space, queue);
+    return queue;
   }
 
   /** Rule 6. The caller keeps the database from closing meanwhile. */
@@ -105,7 +104,7 @@ export class ImplicitTransactions {
     const endMs = clock.monotonicMs() + LOCK_WAIT_MS;
     for (let tries = 1; ; tries++) {
       try {
-        return await this.#runOnce({ context, body }, LOCK_WAIT_MS, "optimistic", () => {});
+        return await this.#runOnce({ context, body }, LOCK_WAIT_MS);
       } catch (error) {
         await this.#requireRepeatable(error, context);
         if (clock.monotonicMs() > endMs) throw error;
@@ -114,17 +113,18 @@ export class ImplicitTransactions {
     }
   }
 
-  async #repeat<T>(request: Request<T>): Promise<T> {
+  async #repeat<T>(request: QueuedRequest<T>): Promise<T> {
+    const isPart = request.position.scope.isPart === true;
     for (let lockWaitMs = SHORT_LOCK_WAIT_MS; ; lockWaitMs *= 2) {
       for (let tries = 0; tries < SHARED_TRIES; tries++) {
         try {
-          return await this.#runShared(request);
+          return await this.#runInTurn(request, isPart ? SHORT_LOCK_WAIT_MS : LOCK_WAIT_MS, false);
         } catch (error) {
           await this.#requireRepeatable(error, request.context);
           if (isKvsError(error, "TXN_DEADLOCK")) break;
         }
       }
-      if (request.scope.isPart === true) return this.#runAlone(request, lockWaitMs);
+      if (isPart) return this.#runInTurn(request, lockWaitMs, true);
       const done = await this.#repeatAlone(request, lockWaitMs);
       if (done !== undefined) return done.result;
     }
@@ -132,14 +132,14 @@ export class ImplicitTransactions {
 
   /** @returns `undefined` if a caller's transaction holds a key: rule 3. */
   async #repeatAlone<T>(
-    request: Request<T>,
+    request: QueuedRequest<T>,
     lockWaitMs: number,
   ): Promise<{ readonly result: T } | undefined> {
     const { clock } = this.#rows;
     const endMs = clock.monotonicMs() + LOCK_WAIT_MS;
     for (let tries = 1; ; tries++) {
       try {
-        return { result: await this.#runAlone(request, lockWaitMs) };
+        return { result: await this.#runInTurn(request, lockWaitMs, true) };
       } catch (error) {
         if (isKvsError(error, "TXN_LOCK_TIMEOUT") && lockWaitMs < LOCK_WAIT_MS) return undefined;
         await this.#requireRepeatable(error, request.context);
@@ -151,7 +151,7 @@ export class ImplicitTransactions {
 
   /** Throws unless another try may succeed where one has failed with this error. */
   async #requireRepeatable(error: unknown, { deadlineMs }: RequestContext): Promise<void> {
-    if (!isKvsError(error, "TXN_CONFLICT", "TXN_DEADLOCK")) throw error;
+    if (!isConflict(error)) throw error;
     // A write that a full disk has left in doubt conflicts with every try. This ends when it is durable, or says why not.
     await this.#rows.write([], () => [], undefined, UNORDERED);
     if (this.#rows.clock.monotonicMs() <= (deadlineMs ?? Infinity)) return;
@@ -159,80 +159,34 @@ export class ImplicitTransactions {
     throw protocolError("DEADLINE_EXCEEDED", message, { outcome: "none" });
   }
 
-  async #runShared<T>(request: Request<T>): Promise<T> {
-    const { mutex, shared } = request.writers;
-    const lockWaitMs = request.scope.isPart === true ? SHORT_LOCK_WAIT_MS : LOCK_WAIT_MS;
-    const start = (): Try<T> => {
-      const started = this.#start(request, lockWaitMs, "shared");
-      shared.add(started.passed);
-      return started;
-    };
-    const { result, passed } = mutex.isHeld ? await inTurn(request, start) : start();
+  async #runInTurn<T>(request: QueuedRequest<T>, lockWaitMs: number, isAlone: boolean): Promise<T> {
+    const { scope, queue, ticket } = request.position;
+    const waiting = queue.take(ticket, isAlone);
+    if (waiting !== undefined) await waiting;
     try {
-      return await result;
+      const guarded = isAlone && scope.isPart !== true ? scope : undefined;
+      return await this.#runOnce(request, lockWaitMs, guarded);
     } finally {
-      shared.delete(passed);
+      queue.release(ticket);
     }
   }
 
-  async #runAlone<T>(request: Request<T>, lockWaitMs: number): Promise<T> {
-    const { shared } = request.writers;
-    const { result } = await inTurn(request, async () => {
-      const { promise: waited, resolve } = Promise.withResolvers<void>();
-      const timer = this.#rows.clock.schedule(SHARED_WAIT_MS, resolve);
-      await Promise.race([Promise.all(shared), waited]);
-      timer.cancel();
-      const manner = request.scope.isPart === true ? "shared" : request.scope;
-      const started = this.#start(request, lockWaitMs, manner);
-      await started.passed;
-      return started;
-    });
-    return result;
-  }
-
-  #start<T>(request: Request<T>, lockWaitMs: number, manner: "shared" | WriteScope): Try<T> {
-    const { promise: passed, resolve } = Promise.withResolvers<void>();
-    const pass = (): void => resolve();
-    const result = this.#runOnce(request, lockWaitMs, manner, pass);
-    result.then(pass, pass);
-    return { result, passed };
-  }
-
-  /**
-   * @param manner A scope is one that all other writers are kept out of.
-   * @param onPassed See `Try.passed`.
-   */
-  async #runOnce<T>(
-    request: Pick<Request<T>, "context" | "body" | "lastTry">,
-    lockTimeoutMs: number,
-    manner: "shared" | "optimistic" | WriteScope,
-    onPassed: () => void,
-  ): Promise<T> {
-    const { context, body } = request;
-    const rows = this.#rows;
+  /** @param guarded The scope that all other writers are kept out of. */
+  async #runOnce<T>(request: Request<T>, lockTimeoutMs: number, guarded?: WriteScope): Promise<T> {
+    const { context, position } = request;
     const { kill } = context;
     throwIfCanceled(kill);
-    const transaction = this.#begin(request, lockTimeoutMs, manner === "optimistic");
-    transaction.onOrdered = onPassed;
+    const transaction = this.#begin(request, lockTimeoutMs);
     const abort = (): void => {
       if (transaction.isOpen) transaction.abort(kill!.reason as KvsError);
     };
     kill?.addEventListener("abort", abort);
     try {
-      if (typeof manner === "object")
-        await rows.transactions.prioritize(transaction, ...rangesOf(manner));
-      let result: T;
-      try {
-        result = await body(new TransactionRows(rows, transaction));
-      } catch (error) {
-        await transaction.rollback(); // others need not wait for its locks meanwhile
-        onPassed();
-        return await transaction.throwWhenDurable(error);
-      }
-      if (!transaction.hasWrites) onPassed(); // its commit only waits for the commits that it has read
-      await commit(transaction, context);
-      return result;
+      if (guarded !== undefined)
+        await this.#rows.transactions.prioritize(transaction, ...rangesOf(guarded));
+      return await this.#runAndCommit(request, transaction);
     } catch (error) {
+      if (isConflict(error)) position?.queue.limitTo(Math.max(1, position.queue.runningCount >> 1));
       // A scan may first notice that its snapshot is closed.
       const isKilled = kill?.aborted === true && transaction.abortReason === kill.reason;
       throw isKilled && isKvsError(error) ? kill.reason : error;
@@ -242,17 +196,31 @@ export class ImplicitTransactions {
     }
   }
 
-  #begin(
-    request: Pick<Request<unknown>, "context" | "lastTry">,
-    lockTimeoutMs: number,
-    isOptimistic: boolean,
-  ): Transaction {
-    const { context, lastTry: retryOf } = request;
+  async #runAndCommit<T>(request: Request<T>, transaction: Transaction): Promise<T> {
+    const { context, body, position } = request;
+    const passTurn = (): void => position?.queue.release(position.ticket, true); // rule 7
+    transaction.onOrdered = passTurn;
+    let result: T;
+    try {
+      result = await body(new TransactionRows(this.#rows, transaction));
+    } catch (error) {
+      await transaction.rollback(); // others need not wait for its locks meanwhile
+      if (!isConflict(error)) passTurn();
+      return await transaction.throwWhenDurable(error);
+    }
+    if (!transaction.hasWrites) passTurn(); // its commit only waits for the commits that it has read
+    await commit(transaction, context);
+    passTurn();
+    return result;
+  }
+
+  #begin(request: Request<unknown>, lockTimeoutMs: number): Transaction {
+    const { context, position, lastTry: retryOf } = request;
     const transaction = this.#rows.transactions.begin({
       lockTimeoutMs,
       timeoutMs: Infinity, // a pipeline may compute for minutes between two writes
       retryOf,
-      mode: isOptimistic ? "optimistic" : "pessimistic",
+      mode: position === undefined ? "optimistic" : "pessimistic",
       database: NO_DATABASE,
       shareOwner: context.memoryQuota?.shareOwner,
       writeBytesMax: context.writeBytesMax,
@@ -262,10 +230,16 @@ export class ImplicitTransactions {
     transaction.isCommitDue = true; // closing the database waits for it, as for every write that has begun
     transaction.requester = context;
     transaction.span = context.span;
-    if (!isOptimistic)
-      transaction.startFollowing(retryOf === undefined ? "from-lock" : "from-start");
+    if (position !== undefined)
+      transaction.startFollowing(
+        retryOf !== undefined || position.queue.isLimited ? "from-start" : "from-lock",
+      );
     return transaction;
   }
+}
+
+function isConflict(error: unknown): boolean {
+  return isKvsError(error, "TXN_CONFLICT", "TXN_DEADLOCK");
 }
 
 async function commit(
@@ -278,23 +252,6 @@ async function commit(
     : transaction.commit(write));
   witness?.committed(version);
   if (hasWrites) onCommit?.(version);
-}
-
-/** Runs `start` under the mutex of the request's collection. A request that is killed before then fails at once. */
-function inTurn<T, R>({ writers, context }: Request<T>, start: () => R | Promise<R>): Promise<R> {
-  const { kill } = context;
-  if (kill === undefined) return writers.mutex.run(start);
-  return new Promise((resolve, reject) => {
-    throwIfCanceled(kill);
-    const leave = (): void => reject(kill.reason);
-    kill.addEventListener("abort", leave);
-    const turn = writers.mutex.run(() => {
-      kill.removeEventListener("abort", leave);
-      throwIfCanceled(kill);
-      return start();
-    });
-    turn.then(resolve, reject);
-  });
 }
 
 function rangesOf({ space, sources = [] }: WriteScope): ReturnType<typeof rowRange>[] {

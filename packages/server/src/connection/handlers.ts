@@ -162,10 +162,12 @@ const handleCursorClose: Handler = ({ cursors, responder }, request, reader) => 
 };
 
 /** BEGIN options → the transaction's number, its id. It also handles BEGIN_AHEAD. */
-const handleBegin: Handler = ({ deps, transactions, responder }, request, reader) => {
+const handleBegin: Handler = ({ deps, gate, transactions, responder }, request, reader) => {
   const given = readTransactionOptions(decodeDocument(reader.bytes()));
   const { claims, serial } = request.header;
-  const options = claims === undefined ? given : { ...given, claims };
+  // A retry may wait for its turn, and its response must arrive before the request times out.
+  const waitMsMax = (request.context.deadlineMs! - gate.nowMs) / 2;
+  const options = { ...given, waitMsMax, ...(claims !== undefined && { claims }) };
   const begun =
     serial === undefined
       ? transactions.begin(deps.executor, options)

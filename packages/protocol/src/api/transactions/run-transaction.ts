@@ -1,9 +1,16 @@
 import { type Clock, KvsError, type Random, isKvsError, sleep } from "@kvs/env";
-import { backoffDelayMs, withoutCode } from "@kvs/env/internal";
-import type { SlotWaiters } from "./slot-waiters.ts";
+import {
+  ContentionQueue,
+  type Ticket,
+  backoffDelayMs,
+  noTrace,
+  withoutCode,
+} from "@kvs/env/internal";
 import type { Transaction } from "./transaction.ts";
 import { badArgument, describeGiven } from "../../base/arguments.ts";
 import {
+  type BeginOptions,
+  type CheckedRetries,
   checkRetryOptions,
   type Isolation,
   type RetryOptions,
@@ -14,6 +21,8 @@ import { PendingCalls } from "./pending-calls.ts";
 export const DEADLINE_MS_DEFAULT = 30_000;
 /** The pause before a retry is a random fraction of this delay. */
 const RETRY = { firstMs: 2, maxMs: 500 };
+/** Other callers free slots without notice, so the first call that waits for one asks this often. */
+const SLOT_POLL_MS = 50;
 
 /** What `runTransaction` needs of a transaction. */
 interface Attempt extends Pick<Transaction, "id" | "rollback"> {
@@ -31,10 +40,21 @@ interface Attempt extends Pick<Transaction, "id" | "rollback"> {
 export interface TransactionRunner<T extends Attempt = Transaction> {
   readonly clock: Clock;
   readonly random: Random;
-  /** Shared by the calls of one database. */
-  readonly slotWaiters?: SlotWaiters;
-  /** @param retryOf As `BeginOptions.retryOf`. */
-  readonly begin: (options: Isolation | TransactionOptions, retryOf?: string) => Promise<T>;
+  /** The result of `newSlotQueue`, which the calls of one database share. */
+  readonly slots?: ContentionQueue;
+  readonly begin: (
+    options: Isolation | TransactionOptions,
+    attempt: Pick<BeginOptions, "retryOf" | "timeLeftMs">,
+  ) => Promise<T>;
+}
+
+/**
+ * Creates the queue in which calls wait while too many transactions are open. If thousands of them
+ * retried independently, their refusals would take the CPU time that the open transactions need.
+ */
+export function newSlotQueue(clock: Clock): ContentionQueue {
+  const subject = "a transaction, because too many are open";
+  return new ContentionQueue({ clock, trace: noTrace, subject, stallMs: SLOT_POLL_MS });
 }
 
 /**
@@ -53,41 +73,49 @@ export async function runTransaction<R, T extends Attempt = Transaction>(
       "the first argument of transaction must be a function, as in transaction(async (tx) => { … })";
     throw badArgument("body", `${expected}, but got ${describeGiven(body)}`);
   }
-  const { deadlineMs = DEADLINE_MS_DEFAULT, attempts, begin } = checkRetryOptions(options);
-  const endMs = runner.clock.monotonicMs() + deadlineMs;
+  const { clock, slots = newSlotQueue(clock) } = runner;
+  const { deadlineMs = DEADLINE_MS_DEFAULT, ...retries } = checkRetryOptions(options);
+  const ticket = slots.arrive(clock.monotonicMs() + deadlineMs);
+  try {
+    return await repeat({ ...runner, slots }, body, retries, ticket);
+  } finally {
+    slots.leave(ticket);
+  }
+}
+
+/** The call keeps its turn among `slots` between its attempts, unless an attempt finds no slot. */
+async function repeat<R, T extends Attempt>(
+  { clock, random, slots, begin }: Required<TransactionRunner<T>>,
+  body: (tx: T) => Promise<R>,
+  { attempts, begin: options }: CheckedRetries,
+  ticket: Ticket,
+): Promise<R> {
+  const leftMs = (): number => Math.max(0, Math.ceil(ticket.deadlineMs - clock.monotonicMs()));
   let tx: T | undefined;
   let sendsSingly = false;
+  const first = slots.take(ticket);
+  if (first !== undefined) await first;
   for (let tries = 1; ; tries++) {
     try {
-      tx = await runner.begin(begin, tx?.id);
+      tx = await begin(options, { retryOf: tx?.id, timeLeftMs: leftMs() });
       const result = await runOnce(tx, body, sendsSingly);
-      noteEnd(runner);
+      slots.release(ticket, true);
       return result;
     } catch (error) {
-      noteEnd(runner, error);
-      const restMs = endMs - runner.clock.monotonicMs();
-      if (!mayRepeat(error) || restMs <= 0 || tries === attempts) throw error;
+      if (!mayRepeat(error) || leftMs() === 0 || tries === attempts) throw error;
       // A server whose limits cannot take the writes of `atCommit` together would refuse every attempt.
-      sendsSingly ||= error.code === "OVERLOADED" || error.code === "RATE_LIMITED";
-      const pauseMs = backoffDelayMs(RETRY, tries) * runner.random.nextFloat();
-      await pauseAfter(runner, error, pauseMs, restMs);
+      sendsSingly ||= isKvsError(error, "OVERLOADED", "RATE_LIMITED");
+      const pauseMs = Math.min(backoffDelayMs(RETRY, tries) * random.nextFloat(), leftMs());
+      await (lacksSlot(error) ? untilSlot(slots, ticket, error) : sleep(clock, pauseMs));
     }
   }
 }
 
-function noteEnd({ slotWaiters }: TransactionRunner<Attempt>, error?: unknown): void {
-  if (error === undefined || !lacksSlot(error)) slotWaiters?.wakeOldest();
-}
-
-function pauseAfter(
-  { clock, slotWaiters }: TransactionRunner<Attempt>,
-  error: KvsError,
-  pauseMs: number,
-  restMs: number,
-): Promise<void> {
-  if (slotWaiters !== undefined && lacksSlot(error))
-    return slotWaiters.wait(clock, pauseMs, restMs);
-  return sleep(clock, Math.min(pauseMs, restMs));
+/** @throws The refusal, if the call's deadline passes first. */
+async function untilSlot(slots: ContentionQueue, ticket: Ticket, refusal: unknown): Promise<void> {
+  slots.limitTo(slots.runningCount - 1);
+  slots.release(ticket);
+  await slots.take(ticket)?.catch(() => Promise.reject(refusal));
 }
 
 function lacksSlot(error: unknown): boolean {
