@@ -13,6 +13,8 @@ const BYTES_PER_MS = 25_000;
 const SAMPLES_TO_CHANGE = 3;
 /** A sync that has not returned after this time needs no confirmation. */
 const HUNG_SYNC_MS = 2000;
+/** The main thread starts a write and a sync, and hears of their ends. A busy thread delays each by a turn. */
+const TURNS_PER_SYNC = 3;
 /** An idle node forgets that its disk was slow. */
 const FORGET_MS = 60_000;
 
@@ -30,7 +32,7 @@ export class TimingMonitor {
   #totals: ReturnType<WalLogStore["stats"]>;
   #lastSyncMs = 0;
   #sampledAtMs = 0;
-  #isDiskSlow = false;
+  #verdict: Verdict = "normal";
   #contrarySamples = 0;
   #wasLeader = false;
   #loggedTerm = 0;
@@ -45,7 +47,7 @@ export class TimingMonitor {
     return {
       electionTimeoutMs: this.#deps.node.stats().timeoutTicks * TICK_MS,
       syncMs: Math.round(Math.max(this.#lastSyncMs, this.#syncingMs)),
-      isDiskSlow: this.#isDiskSlow,
+      isDiskSlow: this.#verdict === "slow-disk",
     };
   }
 
@@ -78,42 +80,66 @@ export class TimingMonitor {
   }
 
   #schedule(): Timer {
-    return this.#deps.environment.clock.schedule(SAMPLE_MS, () => {
+    const { clock } = this.#deps.environment;
+    const dueMs = clock.monotonicMs() + SAMPLE_MS;
+    return clock.schedule(SAMPLE_MS, () => {
       if (this.#deps.node.isStopped) return;
-      this.#sample();
+      this.#sample(clock.monotonicMs() - dueMs);
       this.#timer = this.#schedule();
     });
   }
 
-  #sample(): void {
+  /** @param lateMs How long the main thread has delayed this sample. */
+  #sample(lateMs: number): void {
     const nowMs = this.#deps.environment.clock.monotonicMs();
     const [before, totals] = [this.#totals, this.#deps.log.stats()];
     this.#totals = totals;
     const count = totals.groupCount - before.groupCount;
     if (count === 0) {
-      if (this.#syncingMs >= HUNG_SYNC_MS) this.#setDiskSlow(true);
-      else if (nowMs - this.#sampledAtMs >= FORGET_MS) this.#setDiskSlow(false);
+      if (this.#syncingMs >= HUNG_SYNC_MS) this.#setVerdict("slow-disk");
+      else if (nowMs - this.#sampledAtMs >= FORGET_MS) this.#setVerdict("normal");
       return;
     }
     this.#sampledAtMs = nowMs;
     this.#lastSyncMs = (totals.writingMs - before.writingMs) / count;
     const bytes = (totals.writtenBytes - before.writtenBytes) / count;
-    const isSlow = this.#lastSyncMs >= SLOW_SYNC_MS + bytes / BYTES_PER_MS;
-    this.#contrarySamples = isSlow === this.#isDiskSlow ? 0 : this.#contrarySamples + 1;
-    if (this.#contrarySamples >= SAMPLES_TO_CHANGE) this.#setDiskSlow(isSlow);
+    const excessMs = this.#lastSyncMs - SLOW_SYNC_MS - bytes / BYTES_PER_MS;
+    const cause = TURNS_PER_SYNC * lateMs >= this.#lastSyncMs / 2 ? "overload" : "slow-disk";
+    const verdict = excessMs >= 0 ? cause : "normal";
+    this.#contrarySamples = verdict === this.#verdict ? 0 : this.#contrarySamples + 1;
+    if (this.#contrarySamples >= SAMPLES_TO_CHANGE) this.#setVerdict(verdict);
   }
 
-  #setDiskSlow(isSlow: boolean): void {
+  #setVerdict(verdict: Verdict): void {
+    const before = this.#verdict;
     this.#contrarySamples = 0;
-    if (isSlow === this.#isDiskSlow) return;
-    this.#isDiskSlow = isSlow;
+    this.#verdict = verdict;
+    if (verdict === before) return;
     const { trace } = this.#deps.environment;
     const { syncMs } = this.timing;
-    const warning = `the disk is slow: a sync of the log takes ${syncMs} ms; check whether the volume is throttled or failing`;
-    if (isSlow) trace.event("warn", "server.cluster", warning, { syncMs });
-    else trace.event("info", "server.cluster", "the disk is no longer slow");
+    if (before !== "normal") trace.event("info", "server.cluster", VERDICTS[before].end);
+    if (verdict === "normal") return;
+    const { problem, advice } = VERDICTS[verdict];
+    const warning = `${problem}: a sync of the log takes ${syncMs} ms; ${advice}`;
+    trace.event("warn", "server.cluster", warning, { syncMs });
   }
 }
+
+/** The reasons for slow syncs. */
+const VERDICTS = {
+  "slow-disk": {
+    problem: "the disk is slow",
+    advice: "check whether the volume is throttled or failing",
+    end: "the disk is no longer slow",
+  },
+  overload: {
+    problem: "the server is overloaded",
+    advice: "its main thread is late, so reduce the load or give it more CPU time",
+    end: "the server is no longer overloaded",
+  },
+} as const;
+
+type Verdict = keyof typeof VERDICTS | "normal";
 
 /** These follow from a start or a command. */
 const ROUTINE_CAUSES: ReadonlySet<ElectionCause["type"]> = new Set([

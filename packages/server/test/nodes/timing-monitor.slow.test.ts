@@ -114,3 +114,28 @@ test.each([
     expect(monitor.timing).toMatchObject({ syncMs: 120, isDiskSlow });
   }),
 );
+
+test("slow syncs beside a late main thread are logged as overload, and not as a slow disk", () =>
+  new InstantWorld(new SimStorage({ random: createRandom(1) })).run(async (world) => {
+    const lines: string[] = [];
+    const trace = { event: (_level: string, _part: string, line: string) => lines.push(line) };
+    const clock = {
+      monotonicMs: () => world.clock.monotonicMs(),
+      schedule: (ms: number, action: () => void) => world.clock.schedule(ms + 100, action),
+    };
+    let groupCount = 0;
+    const stats = () => ({
+      groupCount: ++groupCount,
+      writingMs: 300 * groupCount,
+      writtenBytes: 0,
+    });
+    const node = { stats: () => ({}), core: { state: { syncingTicks: 0 } } };
+    const environment = { clock, trace };
+    const monitor = new TimingMonitor({ environment, node, log: { stats } } as never);
+
+    await wait(world.clock, 2000);
+    monitor.close();
+
+    expect(monitor.timing).toMatchObject({ syncMs: 300, isDiskSlow: false });
+    expect(lines).toEqual([expect.stringMatching(/^the server is overloaded: /)]);
+  }));
