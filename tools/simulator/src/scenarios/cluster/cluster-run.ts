@@ -37,6 +37,7 @@ import { auditReplicas } from "./replica-audit.ts";
 import { RollingRestart } from "./rolling-restart.ts";
 import { RunDriver } from "./run-driver.ts";
 import { type Workload } from "./workload.ts";
+import { Crowds } from "./workloads/crowds.ts";
 import { FieldLists } from "./workloads/field-lists.ts";
 import { HotKeys } from "./workloads/hot-keys.ts";
 import { HotTransactions } from "./workloads/hot-transactions.ts";
@@ -375,7 +376,7 @@ function workloadsOf(
     ...createWorkloads().toSpliced(1, 0, ...indexed),
     ...(requestBytes === undefined ? [] : [new LongValues()]),
     ...(hasHotKeys ? [new HotKeys()] : []),
-    ...(knobs.hasHotTransactions === true ? [new HotTransactions()] : []),
+    ...(knobs.hasHotTransactions === true ? [new HotTransactions(), new Crowds()] : []),
     ...(knobs.hasFieldLists === true ? [new FieldLists()] : []),
   ];
 }
