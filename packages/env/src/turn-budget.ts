@@ -37,6 +37,9 @@ const CALLBACKS_MAX = 128;
  * 6. When a resumed task waits again, the current owner is cleared. Otherwise the work that runs
  *    next, such as a commit whose sync has finished, would inherit that owner, and wait behind all
  *    of its tasks.
+ * 7. If new work has waited through a turn and none of it ran, it gets a budget of its own in the
+ *    next. Otherwise a flood of requests, which do not wait here, would keep their own commits from
+ *    being applied.
  *
  * In a simulation, computation takes no time, so work is never interrupted.
  *
@@ -63,6 +66,9 @@ export class TurnBudget extends ManyFields {
   #resumedOwner: object | undefined;
   /** Whether a task resumed in this turn. */
   #hasGoneOn = false;
+  /** Whether new work that had waited ran in this turn, and whether rule 7 applies to this turn. */
+  #hasBegun = false;
+  #isOverdue = false;
   /** Whether short work ran at the end of this turn. */
   #isShort = false;
   /** Whether long work skips this turn, once decided; and how many turns it has skipped since it last ran. */
@@ -100,6 +106,8 @@ export class TurnBudget extends ManyFields {
         this.owner = undefined;
         this.#resumedOwner = undefined;
         this.#hasGoneOn = false;
+        this.#isOverdue = this.#beginning.size > 0 && !this.#hasBegun;
+        this.#hasBegun = false;
         this.#isShort = false;
         this.#isLeftOut = undefined;
       });
@@ -172,6 +180,8 @@ export class TurnBudget extends ManyFields {
     for (let last = this.#last.shift(); last !== undefined; last = this.#last.shift()) {
       this.#callOnce(last);
     }
+    if (this.#isOverdue && this.#startMs !== undefined) this.#startMs = this.#clock.monotonicMs();
+    this.#isOverdue = false;
     const hasTime = !this.isSpent();
     const next = (hasTime ? this.#nextToBegin() : undefined) ?? this.#nextToGoOn(hasTime);
     if (next === undefined || --this.#waitingCount >= CALLBACKS_MAX) this.#clock.defer(this.#admit);
@@ -180,7 +190,7 @@ export class TurnBudget extends ManyFields {
 
   #nextToBegin(): (() => void) | undefined {
     const next = takeNext(this.#beginning);
-    if (next !== undefined) this.#isShort = true;
+    if (next !== undefined) this.#isShort = this.#hasBegun = true;
     return next;
   }
 

@@ -127,6 +127,26 @@ test("work that begins goes before work that goes on, which goes on all the same
   expect(done).toEqual(["long", "short", "short", "short", "long", "long"]);
 });
 
+test("work that waits to begin gets a slice of its own while other work fills every turn", async () => {
+  const clock = new ManualClock();
+  const budget = TurnBudget.of(clock);
+  const flood = (): void => {
+    budget.isSpent();
+    clock.nowMs += 10;
+    clock.defer(flood);
+  };
+  flood();
+  let stepCount = 0;
+  const applying = (async () => {
+    for (; stepCount < 30; stepCount++, clock.nowMs++) await budget.begin();
+  })();
+
+  await endTurns(clock, 12);
+
+  expect(stepCount).toBe(30);
+  await applying;
+});
+
 test("what others wait for is done before the next slice of long work, once, and in its order", async () => {
   const clock = new ManualClock();
   const done: string[] = [];
