@@ -14,6 +14,7 @@ import { assert } from "./assert.ts";
 import { type CancelSignal, throwIfCanceled } from "./cancel-signal.ts";
 import { type Clock, scheduleUpkeep } from "./clock.ts";
 import { QueuePace, crowdError } from "./queue-pace.ts";
+import { SortedQueue } from "./sorted-queue.ts";
 import { type Trace } from "./trace.ts";
 import { TurnBudget } from "./turn-budget.ts";
 
@@ -52,8 +53,7 @@ interface Waiter {
 
 export class ContentionQueue {
   readonly #options: ContentionQueueOptions;
-  /** Ordered by the numbers of their tickets. */
-  readonly #waiters: Waiter[] = [];
+  readonly #waiters = new SortedQueue<Waiter>(({ ticket }) => ticket.number);
   #pace: QueuePace | undefined;
   #lastNumber = 0;
   #ticketCount = 0;
@@ -132,7 +132,7 @@ export class ContentionQueue {
     if (waitingCount === 0) this.#movedMs = sinceMs;
     const { promise, resolve } = Promise.withResolvers<void>();
     const wake = (): void => resolve();
-    this.#waiters.splice(this.#indexOf(ticket), 0, { ticket, isExclusive, sinceMs, wake });
+    this.#waiters.add({ ticket, isExclusive, sinceMs, wake });
     this.#grantTurns();
     if (!ticket.isRunning) await this.#untilWoken(ticket, promise, wake);
     await TurnBudget.of(clock).begin();
@@ -150,9 +150,9 @@ export class ContentionQueue {
     kill?.removeEventListener("abort", wake);
     timer?.cancel();
     if (ticket.isRunning) return;
-    const index = this.#indexOf(ticket);
-    assert(this.#waiters[index]?.ticket === ticket, "a caller without a turn is in the queue");
-    this.#waiters.splice(index, 1);
+    const index = this.#waiters.countBefore(ticket.number);
+    assert(this.#waiters.at(index)?.ticket === ticket, "a caller without a turn is in the queue");
+    this.#waiters.removeAt(index);
     this.#grantTurns();
     throwIfCanceled(kill);
     throw crowdError(index + this.#runningCount, subject);
@@ -165,9 +165,9 @@ export class ContentionQueue {
   /** @param hasStalled Whether the first waiter may begin regardless of the limit. */
   #grantTurns(hasStalled = false): void {
     for (let mayExceed = hasStalled && this.#exclusive === undefined; ; mayExceed = false) {
-      const first = this.#waiters[0];
+      const first = this.#waiters.at(0);
       if (first === undefined || !(mayExceed || this.#hasRoom(first.isExclusive))) break;
-      this.#waiters.shift();
+      this.#waiters.removeAt(0);
       this.#movedMs = this.#options.clock.monotonicMs();
       // A caller's further tries would make the rate look higher than it is.
       if (!first.ticket.isAdmitted) this.#pace?.noteServed(first.sinceMs, this.#movedMs);
@@ -199,17 +199,5 @@ export class ContentionQueue {
     }
     if (stillMs >= stallMs) this.#grantTurns(true);
     this.#scheduleCheck(stillMs >= stallMs ? stallMs : Math.ceil(stallMs - stillMs));
-  }
-
-  /** The index that a caller has, or would have, among the waiters. */
-  #indexOf({ number }: Ticket): number {
-    let low = 0;
-    let high = this.#waiters.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#waiters[middle]!.ticket.number < number) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }

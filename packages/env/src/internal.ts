@@ -75,6 +75,7 @@ export { Semaphore, type Slot } from "./semaphore.ts";
 export { parseShortcuts, shortcutNames, shortcutsOf } from "./shortcuts.ts";
 export { formatSize, sizeBytesOf } from "./size.ts";
 export { readFile, replaceFile } from "./small-files.ts";
+export { SortedQueue } from "./sorted-queue.ts";
 export { NOT_SAMPLED, endWith } from "./span.ts";
 export { DONE, type Steps, andThen, awaited, finish, inTurns } from "./steps.ts";
 export {

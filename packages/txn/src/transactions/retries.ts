@@ -19,6 +19,7 @@
 import {
   type Clock,
   QueuePace,
+  SortedQueue,
   type Timer,
   type Trace,
   TurnBudget,
@@ -121,7 +122,7 @@ export class Retries {
   #failedSize = 0;
   readonly #holding = new Map<Transaction, Reservation>();
   /** The oldest first. */
-  readonly #waiting: Reservation[] = [];
+  readonly #waiting = new SortedQueue<Reservation>(({ transaction }) => transaction.age);
 
   constructor(deps: RetriesDependencies) {
     this.#deps = deps;
@@ -217,7 +218,7 @@ export class Retries {
       blocked: new Set(),
     };
     transaction.attempts = { ...attempts, hasQueued: true };
-    this.#waiting.splice(this.#indexOf(transaction), 0, reservation);
+    this.#waiting.add(reservation);
     this.#admitOrBlock(reservation);
     if (reservation.blocker !== undefined) this.#joinLine(reservation, attempts, waitMs);
     await turn;
@@ -269,13 +270,13 @@ export class Retries {
 
   /** Rule 3. The blocker is the nearest older waiter if possible, so the waiters for one key form a chain. */
   #admitOrBlock(reservation: Reservation): void {
-    const index = this.#indexOf(reservation.transaction);
-    assert(this.#waiting[index] === reservation, "waiting retries have distinct ages");
+    const index = this.#waiting.countBefore(reservation.transaction.age);
+    assert(this.#waiting.at(index) === reservation, "waiting retries have distinct ages");
     const isInWay = (other: Reservation): boolean => overlaps(reservation, other);
     let older = index - 1;
-    while (older >= 0 && !isInWay(this.#waiting[older]!)) older--;
+    while (older >= 0 && !isInWay(this.#waiting.at(older)!)) older--;
     reservation.blocker =
-      older >= 0 ? this.#waiting[older] : [...this.#holding.values()].find(isInWay);
+      older >= 0 ? this.#waiting.at(older) : [...this.#holding.values()].find(isInWay);
     if (reservation.blocker !== undefined) {
       reservation.blocker.blocked.add(reservation);
       return;
@@ -286,28 +287,16 @@ export class Retries {
   }
 
   #endWait({ line, timer, admit }: Reservation, index: number): void {
-    this.#waiting.splice(index, 1);
+    this.#waiting.removeAt(index);
     if (line !== undefined && --line.waitingCount === 0) line.pace = undefined;
     timer?.cancel();
     admit();
   }
 
-  /** The index that a transaction has, or would have, among those that wait. */
-  #indexOf({ age }: Transaction): number {
-    let low = 0;
-    let high = this.#waiting.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#waiting[middle]!.transaction.age < age) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
   /** Gives up the turn of a transaction, or its wait for one. */
   #release(transaction: Transaction): void {
-    const index = this.#indexOf(transaction);
-    const reservation = this.#holding.get(transaction) ?? this.#waiting[index];
+    const index = this.#waiting.countBefore(transaction.age);
+    const reservation = this.#holding.get(transaction) ?? this.#waiting.at(index);
     if (reservation?.transaction !== transaction) return;
     if (this.#holding.delete(transaction)) reservation.timer?.cancel();
     else this.#endWait(reservation, index);

@@ -23,7 +23,7 @@
  * 5. A timeout is not a final result. The first copy of a write stops before its client's deadline,
  *    and a retry may still succeed. So a write that was passed over stays in that state.
  */
-import { type Clock, assert } from "@kvs/env/internal";
+import { type Clock, SortedQueue, assert } from "@kvs/env/internal";
 import { type NumberedWrite, protocolError } from "@kvs/protocol/internal";
 
 /** Stands for all keys. No lock key is empty. */
@@ -65,7 +65,7 @@ interface TrackedWrite {
 }
 
 /** Each list is sorted by sequence, so that a write need not visit the thousands of later writes of a hot key. */
-type ByKey = Map<string, TrackedWrite[]>;
+type ByKey = Map<string, SortedQueue<TrackedWrite>>;
 
 interface Session {
   /** The writes in the order in which they were added, which is nearly that of their sequences. */
@@ -169,11 +169,7 @@ export class NoEffectWrites {
     this.#sessions.set(write.session, session);
     session.bySequence.set(write.sequence, tracked);
     const byKey = tracked.isRefused ? session.refused : session.others;
-    for (const key of lockKeys) {
-      const writesOfKey = byKey.get(key);
-      if (writesOfKey === undefined) byKey.set(key, [tracked]);
-      else writesOfKey.splice(countBefore(writesOfKey, write.sequence), 0, tracked);
-    }
+    for (const key of lockKeys) byKey.getOrInsertComputed(key, newWritesOfKey).add(tracked);
     const account = this.#accounts.get(write.owner) ?? { writes: new Set(), bytes: 0 };
     this.#accounts.set(write.owner, account);
     account.writes.add(tracked);
@@ -211,10 +207,9 @@ export class NoEffectWrites {
     const byKey = tracked.isRefused ? session.refused : session.others;
     for (const key of lockKeys) {
       const writesOfKey = byKey.get(key)!;
-      const at: number = writesOfKey[0] === tracked ? 0 : countBefore(writesOfKey, write.sequence);
-      assert(writesOfKey[at] === tracked, "the writes of a key are sorted by sequence");
-      if (at === 0) writesOfKey.shift(); // unlike `splice`, it need not move the others
-      else writesOfKey.splice(at, 1);
+      const at = writesOfKey.countBefore(write.sequence);
+      assert(writesOfKey.at(at) === tracked, "the writes of a key are sorted by sequence");
+      writesOfKey.removeAt(at);
       if (writesOfKey.length === 0) byKey.delete(key);
     }
     const account = this.#accounts.get(write.owner)!;
@@ -233,6 +228,10 @@ function newSession(): Session {
   return { bySequence: new Map(), refused: new Map(), others: new Map() };
 }
 
+function newWritesOfKey(): SortedQueue<TrackedWrite> {
+  return new SortedQueue(({ write }) => write.sequence);
+}
+
 function bytesOf({ lockKeys }: TrackedWrite): number {
   return lockKeys.reduce((bytes, key) => bytes + key.length + KEY_BYTES, 0);
 }
@@ -248,23 +247,10 @@ function* earlierWrites(
 ): Generator<TrackedWrite, void, undefined> {
   for (const keys of [ANY_KEYS, lockKeys]) {
     for (const key of keys) {
-      const writesOfKey = byKey.get(key) ?? [];
-      while (writesOfKey.length > 0 && writesOfKey[0]!.write.sequence < sequence)
-        yield writesOfKey[0]!;
+      const writesOfKey = byKey.get(key);
+      while ((writesOfKey?.at(0)?.write.sequence ?? Infinity) < sequence) yield writesOfKey!.at(0)!;
     }
   }
-}
-
-/** The number of writes in a sorted list that have a lower sequence. */
-function countBefore(sorted: readonly TrackedWrite[], sequence: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]!.write.sequence < sequence) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Clients retry writes that fail with `OVERLOADED` in the order of their calls. */
