@@ -276,7 +276,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#seenVersion;
   }
 
-  /** The longest that a node may hold the poll of a live query. */
+  /** The longest that a node may hold the poll of a live query or a feed. */
   get pollMs(): number {
     return this.#pending.pollMs;
   }

@@ -1,5 +1,5 @@
 import { encodeDocument } from "@kvs/codec";
-import { type CancelSignal, isKvsError } from "@kvs/env";
+import { type CancelSignal, KvsError, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type BeginOptions,
@@ -13,9 +13,12 @@ import {
   RequestCode,
   type CallerContext,
   type TransactionExecutor,
+  type WatchRequest,
   requestKind,
   transactionOptionsDocument,
   isLive,
+  isOutage,
+  isWatch,
   polledQueries,
 } from "@kvs/protocol/internal";
 import { type Channel } from "./channel.ts";
@@ -61,6 +64,7 @@ export class RemoteExecutor implements DatabaseExecutor {
     const path = shutdown === undefined ? ruled : this.#pathWithShutdown(ruled, shutdown);
     if (at !== undefined) return sendRequest(pathWithSpan(pathAtVersion(path, at), span), request);
     if (isLive(request)) return this.#poll(path, request) as Promise<AnswerTo<R>>;
+    if (isWatch(request)) return this.#watch(path, request) as Promise<AnswerTo<R>>;
     if (request.type === "verify")
       return sendRequest<R>(path, {
         ...request,
@@ -87,14 +91,22 @@ export class RemoteExecutor implements DatabaseExecutor {
     try {
       return await sendRequest(path, { ...request, waitMs });
     } catch (error) {
-      if (!isKvsError(error)) throw error;
-      // `TXN_CLOSED` is about the node's store, not about this handle.
-      const isUnavailable =
-        error.retryable || ["DEADLINE_EXCEEDED", "TXN_CLOSED"].includes(error.code);
-      if (!isUnavailable || polledQueries(request).some(({ since }) => since === undefined))
+      if (!isOutage(error) || polledQueries(request).some(({ since }) => since === undefined))
         throw error;
       await dispatcher.backOff();
       return request.type === "live" ? { ...request.since, isWhole: false, steps: [] } : [];
+    }
+  }
+
+  /** Polls a feed, which would take the `TXN_CLOSED` of a node for the end of its own database. */
+  async #watch(path: RequestPath, request: WatchRequest): Promise<unknown> {
+    const waitMs = Math.min(request.waitMs, this.dispatcher.pollMs);
+    try {
+      return await sendRequest(path, { ...request, waitMs });
+    } catch (cause) {
+      if (!isKvsError(cause, "TXN_CLOSED")) throw cause;
+      const message = "the node has closed its store";
+      throw new KvsError("CONNECTION_LOST", message, { outcome: "none", cause });
     }
   }
 

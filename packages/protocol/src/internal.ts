@@ -134,6 +134,7 @@ export { INDEX_SYNTAX, vectorPartNames } from "./requests/index-options.ts";
 export {
   LIVE_WAIT_MS,
   isLive,
+  isOutage,
   liveInTransaction,
   polledQueries,
 } from "./requests/live-requests.ts";

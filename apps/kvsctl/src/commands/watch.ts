@@ -8,7 +8,7 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { toJson } from "@kvs/codec/internal";
-import { isKvsError, withoutCode } from "@kvs/env/internal";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env/internal";
 import type { ChangeFeed, Commit, Database, DatabaseChange } from "@kvs/protocol";
 import {
   CUT_OFF_CODES,
@@ -102,6 +102,7 @@ class Watcher {
   #position: string | undefined;
   #saved: string | undefined;
   #isPrinting = false;
+  #wasConnected = true;
   #count = 0;
 
   constructor(
@@ -139,6 +140,7 @@ class Watcher {
       process.stderr.write(`kvsctl: stopped; resume with --from ${this.#position}\n`);
   }
 
+  /** The feed itself waits out an outage, except during its snapshot. */
   async #print(): Promise<void> {
     for (let isAway = false; !this.#ending.signal.aborted;) {
       try {
@@ -180,8 +182,20 @@ class Watcher {
       }
       await this.#save();
       if (this.#isAtEnd()) return;
+      this.#reportOutage();
       await this.#pause(LOOK_MS);
     }
+  }
+
+  /** Reports the beginning of an outage, which is an error for a feed that does not follow. */
+  #reportOutage(): void {
+    const isNew = this.#wasConnected && !this.#feed.isConnected;
+    this.#wasConnected = this.#feed.isConnected;
+    if (!isNew) return;
+    const message = "the server does not respond";
+    if (this.#end !== undefined)
+      throw new KvsError("CONNECTION_LOST", message, { outcome: "none" });
+    process.stderr.write(`kvsctl: ${message}; trying again\n`);
   }
 
   #isAtEnd(): boolean {

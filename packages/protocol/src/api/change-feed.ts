@@ -11,9 +11,11 @@ import {
 import {
   type CancelSignal,
   CancelSource,
+  type Clock,
   eitherSignal,
   endable,
   isKvsError,
+  sleep,
   throwIfCanceled,
 } from "@kvs/env/internal";
 import { badArgument, describeGiven } from "../base/arguments.ts";
@@ -28,6 +30,7 @@ import {
   type WatchRequest,
   readChanges,
 } from "../requests/change-requests.ts";
+import { LIVE_WAIT_MS, isOutage } from "../requests/live-requests.ts";
 import type { Stored } from "./collections/collection.ts";
 import { Encoded, objectOf } from "../data/encoded.ts";
 import type { Executor } from "../executors/executor.ts";
@@ -39,13 +42,19 @@ import { checkFlag } from "./collections/write-options.ts";
 
 /**
  * Yields commits as they happen. Each commit is delivered whole, once and in order. The loop ends
- * on `break`, on its iterator's `return`, on `close`, or when the database is closed. After a
- * connection error, you can loop over the feed again.
+ * on `break`, on its iterator's `return`, on `close`, or when the database is closed. Once the
+ * feed has a token, the loop waits out lost connections, restarts and failovers, however long they
+ * take.
  *
  * @throws {KvsError} `HISTORY_LOST`, whose `details.oldestToken` is the oldest usable token;
  *   `CHANGES_OFF`; `QUERY_…` for a bad filter.
  */
 export interface ChangeFeed<C> extends AsyncIterable<Commit<C>>, AsyncDisposable {
+  /**
+   * False while the loop waits out an outage: from the first request that fails, at the latest
+   * after `timeoutMs`, until a node responds again.
+   */
+  readonly isConnected: boolean;
   /**
    * Returns a token that you can pass as `from` to resume after the commits delivered so far. The
    * token also advances past commits that do not concern this feed. A feed without `from` starts at
@@ -67,6 +76,8 @@ export interface Commit<C> {
   readonly version: number;
   /** The changes, one for each key or document that the commit changed. */
   readonly changes: readonly C[];
+  /** True if the changes are a snapshot. Clear your copy of the data before you apply them. */
+  readonly isSnapshot?: true;
 }
 
 /** One commit in a collection's change feed. */
@@ -108,6 +119,11 @@ export interface WatchOptions {
    * cannot be combined with `from`. Default: false.
    */
   readonly snapshot?: boolean | undefined;
+  /**
+   * Delivers a new snapshot in place of `HISTORY_LOST`, a `drop` or a `rename`. It needs
+   * `snapshot`. Default: false.
+   */
+  readonly startOver?: boolean | undefined;
   /** Ends the loop when it is aborted. The loop throws the signal's reason. */
   readonly signal?: CancelSignal | undefined;
 }
@@ -115,8 +131,17 @@ export interface WatchOptions {
 const WATCH_OPTIONS: KnownOptions<WatchOptions> = new KnownOptions("watch", {
   from: true,
   snapshot: true,
+  startOver: true,
   signal: true,
 });
+
+/** The pause before a feed tries again. The client has already backed off within the failed request. */
+const RETRY_MS = 500;
+
+/** What a feed takes from its database handle. A feed without a clock does not try again. */
+export type FeedReaders = Partial<
+  Pick<LiveReaders, "clock" | "loginEnd" | "longsOf" | "feedPolls">
+>;
 
 /** The collection of a feed. */
 interface Watched {
@@ -128,6 +153,8 @@ interface Watched {
 
 /** What a feed watches: a database, a collection or some keys. */
 export interface FeedSubject<C> {
+  /** Subjects with the same name make the same requests. */
+  readonly name: string;
   /** @param afterVersion Where a request without a token begins. Default: now. */
   request(fields: WatchFields, afterVersion: number | undefined): WatchRequest;
   changeOf(raw: RawChange): C;
@@ -147,11 +174,15 @@ export interface FeedSubject<C> {
 
 /** Implements `ChangeFeed` over an executor. */
 export class CommitFeed<C> implements ChangeFeed<C> {
+  isConnected = true;
   readonly #executor: Executor;
+  readonly #clock: Clock | undefined;
+  readonly #polls: LiveReaders["feedPolls"];
   readonly #subject: FeedSubject<C>;
   readonly #signal: CancelSignal | undefined;
   readonly #afterVersion: number | undefined;
   readonly #closing = new CancelSource();
+  readonly #startsOver: boolean;
   #needsSnapshot: boolean;
   #token: string | undefined;
 
@@ -160,10 +191,10 @@ export class CommitFeed<C> implements ChangeFeed<C> {
     executor: Executor,
     subject: FeedSubject<C>,
     options: Omit<WatchOptions, "from"> & { readonly from?: string | number | undefined },
-    loginEnd: LiveReaders["loginEnd"],
+    { clock, loginEnd, feedPolls = new Map() }: FeedReaders,
   ) {
-    const { from, snapshot = false, signal } = options;
-    checkFlag("snapshot", snapshot);
+    const { from, snapshot = false, startOver = false, signal } = options;
+    checkSnapshot(snapshot, startOver, from === undefined && subject.current !== undefined);
     const takesVersion = subject.catchUp !== undefined;
     if (typeof from === "number" && takesVersion) this.#afterVersion = from;
     else if (from === undefined || typeof from === "string") this.#token = from;
@@ -171,13 +202,11 @@ export class CommitFeed<C> implements ChangeFeed<C> {
       const wanted = `a change token (a string)${takesVersion ? " or a version" : ""}`;
       throw badArgument("from", `"from" must be ${wanted}, but got ${describeGiven(from)}`);
     }
-    if (snapshot && (from !== undefined || subject.current === undefined))
-      throw badArgument(
-        "snapshot",
-        'the option "snapshot" works only on a collection or on db.kv, and cannot be combined with "from"',
-      );
     this.#executor = executor;
+    this.#clock = clock;
+    this.#polls = feedPolls;
     this.#subject = subject;
+    this.#startsOver = startOver;
     this.#signal = loginEnd ? eitherSignal(loginEnd(), signal) : signal;
     this.#needsSnapshot = snapshot;
   }
@@ -198,17 +227,42 @@ export class CommitFeed<C> implements ChangeFeed<C> {
 
   /** @param ended Ends this loop without an error. */
   async *#loop(ended: CancelSignal): AsyncGenerator<Commit<C>, void, undefined> {
-    try {
-      for await (const commit of this.#commits(ended)) {
-        if (this.#isOver(ended)) return;
-        this.#needsSnapshot = false;
-        this.#token = commit.token;
-        yield commit;
+    do {
+      try {
+        for await (const commit of this.#commits(ended)) {
+          if (this.#isOver(ended)) return;
+          this.#needsSnapshot = this.#voidsSnapshot(commit);
+          if (this.#needsSnapshot) break;
+          this.#token = commit.token;
+          yield commit;
+        }
+      } catch (error) {
+        if (this.#token !== undefined && isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED")) return;
+        await this.#recover(error, ended);
       }
-    } catch (error) {
-      if (this.#token === undefined || !isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED"))
-        throw withCallerStack(error);
+    } while (!this.#isOver(ended));
+  }
+
+  /** Whether the feed starts over in place of delivering a commit. */
+  #voidsSnapshot({ changes, isSnapshot }: Commit<C>): boolean {
+    if (!this.#startsOver || isSnapshot === true) return false;
+    return changes.some((change) => !this.#subject.inSnapshot(change));
+  }
+
+  /** Prepares the next attempt of a loop, or throws the error that ends it. */
+  async #recover(error: unknown, ended: CancelSignal): Promise<void> {
+    if (this.#clock === undefined) throw withCallerStack(error);
+    if (this.#startsOver && isKvsError(error, "HISTORY_LOST")) {
+      const isRepeated = this.#needsSnapshot;
+      this.#needsSnapshot = true;
+      if (!isRepeated) return;
+    } else {
+      // Without a token, the feed would start after the outage, and miss the commits in between.
+      const waits = this.#token !== undefined && !isKvsError(error, "TOO_MANY_CURSORS");
+      if (!waits || !isOutage(error)) throw withCallerStack(error);
+      this.isConnected = false;
     }
+    await sleep(this.#clock, RETRY_MS, eitherSignal(ended, this.#signal)).catch(() => undefined);
   }
 
   async close(): Promise<void> {
@@ -221,7 +275,7 @@ export class CommitFeed<C> implements ChangeFeed<C> {
 
   /** Yields the commit with which the feed starts, if it has one, and then those of the log. */
   async *#commits(ended: CancelSignal): AsyncGenerator<Commit<C>, void, undefined> {
-    if (this.#needsSnapshot) yield await this.#snapshot();
+    if (this.#needsSnapshot) yield { ...(await this.#snapshot()), isSnapshot: true };
     if (this.#token === undefined) {
       const start = await this.#start();
       if (start.changes.length > 0) yield start;
@@ -236,9 +290,13 @@ export class CommitFeed<C> implements ChangeFeed<C> {
     ended: CancelSignal,
   ): AsyncGenerator<Commit<C>, void, undefined> {
     const open: (Commit<C> & { readonly changes: C[] })[] = [];
+    // A short wait at first moves the token soon, and a feed that closes soon leaves no long poll.
+    let waitMs = CHANGES_WAIT_MS;
     for (let from = first; !this.#isOver(ended);) {
-      const answer = await this.#askUnlessOver(from, ended);
+      const answer = await this.#askUnlessOver(from, this.isConnected ? waitMs : 0, ended);
       if (answer === undefined) continue;
+      this.isConnected = true;
+      if (answer.changes.length === 0) waitMs = LIVE_WAIT_MS;
       for (const raw of answer.changes) {
         const { token, version } = raw;
         if (open.at(-1)?.token !== token) open.push({ token, version, changes: [] });
@@ -281,6 +339,7 @@ export class CommitFeed<C> implements ChangeFeed<C> {
       answer = await this.#ask(answer.token, 0);
       if (!answer.changes.every((raw) => add(subject.changeOf(raw)))) return this.#snapshot();
     }
+    this.isConnected = true;
     return { token: answer.token, version: answer.version, changes: [...changes.values()] };
   }
 
@@ -289,8 +348,12 @@ export class CommitFeed<C> implements ChangeFeed<C> {
     return ended.aborted;
   }
 
-  /** A server is not told: its answer comes within `CHANGES_WAIT_MS`, and is dropped. */
-  async #askUnlessOver(from: string, ended: CancelSignal): Promise<RawChanges | undefined> {
+  /** A server is not told: its answer comes within `waitMs`, and is dropped. */
+  async #askUnlessOver(
+    from: string,
+    waitMs: number,
+    ended: CancelSignal,
+  ): Promise<RawChanges | undefined> {
     const { promise: over, resolve } = Promise.withResolvers<undefined>();
     const asking = new CancelSource();
     const end = (): void => {
@@ -300,10 +363,27 @@ export class CommitFeed<C> implements ChangeFeed<C> {
     const signals = [ended, this.#signal];
     for (const signal of signals) signal?.addEventListener("abort", end);
     try {
-      return await Promise.race([over, this.#ask(from, CHANGES_WAIT_MS, asking.signal)]);
+      return await Promise.race([over, this.#poll(from, waitMs, asking.signal)]);
     } finally {
       for (const signal of signals) signal?.removeEventListener("abort", end);
     }
+  }
+
+  /**
+   * Shares one request among the feeds of a handle that have the same subject and token.
+   *
+   * @returns `undefined` if the feed that has sent the request has ended.
+   */
+  #poll(from: string, waitMs: number, signal: CancelSignal): Promise<RawChanges | undefined> {
+    const key = from + this.#subject.name;
+    let poll = this.#polls.get(key);
+    if (poll === undefined) {
+      poll = this.#ask(from, waitMs, signal)
+        .catch((error: unknown) => (signal.aborted ? undefined : Promise.reject(error)))
+        .finally(() => this.#polls.delete(key));
+      this.#polls.set(key, poll);
+    }
+    return poll;
   }
 
   /** @param after A token, or a version. */
@@ -319,6 +399,19 @@ export class CommitFeed<C> implements ChangeFeed<C> {
   }
 }
 
+/** @param isPossible Whether the feed can start with a snapshot. @throws {KvsError} `BAD_OPTION`. */
+function checkSnapshot(snapshot: boolean, startOver: boolean, isPossible: boolean): void {
+  checkFlag("snapshot", snapshot);
+  checkFlag("startOver", startOver);
+  if (snapshot && !isPossible)
+    throw badArgument(
+      "snapshot",
+      'the option "snapshot" works only on a collection or on db.kv, and cannot be combined with "from"',
+    );
+  if (startOver && !snapshot)
+    throw badArgument("startOver", 'the option "startOver" must be combined with "snapshot"');
+}
+
 /** The feed of a collection, or of a whole database. */
 export class ExecutorFeed<C> extends CommitFeed<C> {
   /** @throws {KvsError} `BAD_OPTION`, `QUERY_…`, `CODEC_…`. */
@@ -326,10 +419,10 @@ export class ExecutorFeed<C> extends CommitFeed<C> {
     executor: Executor,
     options: WatchOptions | undefined,
     watched?: Watched,
-    { loginEnd, longsOf }: Partial<Pick<LiveReaders, "loginEnd" | "longsOf">> = {},
+    readers: FeedReaders = {},
   ) {
     const given = WATCH_OPTIONS.read(options);
-    super(executor, subjectOf(watched, longsOf) as FeedSubject<C>, given, loginEnd);
+    super(executor, subjectOf(watched, readers.longsOf) as FeedSubject<C>, given, readers);
   }
 }
 
@@ -354,6 +447,7 @@ function subjectOf(
     for await (const value of watched!.find()) yield insertOf(value);
   }
   return {
+    name: JSON.stringify([collection, selection?.bytes.join()]),
     request: (fields) => ({ type: "watch", collection, withKeys, ...fields, selection }),
     changeOf: (raw) => changeOf(raw, longsOf) as AnyDocumentChange,
     current: watched && current,

@@ -224,7 +224,7 @@ export interface Database extends AsyncDisposable, HasCollections {
    * for await (const { token, changes } of db.watch()) console.log(token, changes);
    * ```
    */
-  watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<DatabaseChange>;
+  watch(options?: Omit<WatchOptions, "snapshot" | "startOver">): ChangeFeed<DatabaseChange>;
   /** Returns the settings and the size of the change log, which all databases of a store share. */
   changeRetention(): Promise<ChangeLogStatus>;
   /**
@@ -424,7 +424,6 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   constructor(name: string, deps: ExecutorDatabaseDependencies) {
     super(deps.executor);
     this.name = name;
-    this.kv = new ExecutorKeyValue(deps.executor, deps.loginEnd);
     this.#deps = deps;
     this.#slots = newSlotQueue(deps.clock);
     this.runningCommits = deps.commits ?? new Set();
@@ -432,11 +431,13 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.#readers = {
       clock: deps.clock,
       polls: new Map(),
+      feedPolls: new Map(),
       executor: deps.executor,
       groups: new Set(),
       loginEnd: deps.loginEnd,
       longsOf: (collection) => declarations.longsOf(collection),
     };
+    this.kv = new ExecutorKeyValue(deps.executor, this.#readers);
     this.#calls = new CallerStackExecutor(declarations);
   }
 

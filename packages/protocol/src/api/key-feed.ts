@@ -1,6 +1,5 @@
 /** The feed of `db.kv.watch`: the changes of one key or of a prefix, which the database selects. */
 import { type Key, decodeDocument, decodeKey, encodeKey } from "@kvs/codec";
-import type { CancelSignal } from "@kvs/env";
 import { badArgument, checkInteger } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
 import { protocolError } from "../base/protocol-error.ts";
@@ -10,6 +9,7 @@ import {
   type ChangeFeed,
   type Commit,
   CommitFeed,
+  type FeedReaders,
   type FeedSubject,
   type WatchOptions,
 } from "./change-feed.ts";
@@ -34,6 +34,8 @@ export interface KeyWatchOptions extends Pick<WatchOptions, "signal"> {
    * false.
    */
   readonly snapshot?: boolean | undefined;
+  /** Delivers a new snapshot in place of `HISTORY_LOST`. It needs `snapshot`. Default: false. */
+  readonly startOver?: boolean | undefined;
 }
 
 /** A change to a key. A key that expires is deleted soon afterwards. */
@@ -52,6 +54,7 @@ const OPTIONS: KnownOptions<KeyWatchOptions> = new KnownOptions("watch", {
   prefix: { ifUndefined: "omit it to watch all keys" },
   from: true,
   snapshot: true,
+  startOver: true,
   signal: true,
 });
 
@@ -60,17 +63,19 @@ export function watchKeys<V>(
   executor: Executor,
   kv: Pick<KeyValue, "scan">,
   options: KeyWatchOptions | undefined,
-  loginEnd: (() => CancelSignal) | undefined,
+  readers: FeedReaders,
 ): ChangeFeed<KeyChange<V>> {
   if (Array.isArray(options) || typeof options === "string")
     throw badArgument("options", "watch takes an object of options, such as {key} or {prefix}");
-  const { key, prefix, from, snapshot, signal } = OPTIONS.read(options);
+  const given = OPTIONS.read(options);
+  const { key, prefix, from } = given;
   if (key !== undefined && prefix !== undefined)
     throw badArgument("prefix", 'the options "key" and "prefix" of watch cannot be combined');
   if (typeof from === "number") checkInteger("from", from, 0);
   const selection = selectionOf(key, prefix);
   const range = keyBounds(selection);
   const subject: FeedSubject<KeyChange<V>> = {
+    name: `keys ${range.from?.join()} ${range.to?.join()}`,
     request: (fields, afterVersion) => ({ type: "watchKeys", range, afterVersion, ...fields }),
     changeOf,
     async *current() {
@@ -86,7 +91,7 @@ export function watchKeys<V>(
       return changeSince(selection.gte!, version, await takeSnapshot());
     },
   };
-  return new CommitFeed(executor, subject, { from, snapshot, signal }, loginEnd);
+  return new CommitFeed(executor, subject, given, readers);
 }
 
 /** The range holds copies, because the caller may change an array before the feed reads its snapshot. */

@@ -1,5 +1,5 @@
 import { type DocumentValue, type Key, type KeyPart, decodeDocument, decodeKey } from "@kvs/codec";
-import { type CancelSignal, throwIfCanceled } from "@kvs/env/internal";
+import { throwIfCanceled } from "@kvs/env/internal";
 import {
   badArgument,
   batchTooLarge,
@@ -21,7 +21,7 @@ import {
   checkOperation,
   checkPutOptions,
 } from "./call-options.ts";
-import type { ChangeFeed } from "./change-feed.ts";
+import type { ChangeFeed, FeedReaders } from "./change-feed.ts";
 import { type KeyChange, type KeyWatchOptions, watchKeys } from "./key-feed.ts";
 import { type BatchOperation, checkAmount, checkKeyCount } from "../requests/key-requests.ts";
 import {
@@ -271,16 +271,15 @@ export type KeyOperation =
 /** Implements `KeyValue` over an executor. Each call catches its own failure for the stack, which costs nothing if there is none. */
 export class ExecutorKeyValue implements KeyValue {
   readonly #executor: Executor;
-  readonly #loginEnd: (() => CancelSignal) | undefined;
+  readonly #readers: FeedReaders | undefined;
 
   static {
     adviseOnMisnamedCalls(this.prototype, "kv");
   }
 
-  /** @param loginEnd Returns a signal that ends the feeds of the present login. */
-  constructor(executor: Executor, loginEnd?: () => CancelSignal) {
+  constructor(executor: Executor, readers?: FeedReaders) {
     this.#executor = executor;
-    this.#loginEnd = loginEnd;
+    this.#readers = readers;
   }
 
   async get<V = DocumentValue>(key: Key, options?: ReadOptions): Promise<V | undefined> {
@@ -447,7 +446,7 @@ export class ExecutorKeyValue implements KeyValue {
   }
 
   watch<V = DocumentValue>(options?: KeyWatchOptions): ChangeFeed<KeyChange<V>> {
-    return watchKeys<V>(this.#executor, this, options, this.#loginEnd);
+    return watchKeys<V>(this.#executor, this, options, this.#readers ?? {});
   }
 
   #read(

@@ -17,7 +17,10 @@ import { REPEAT_AS_CHANGED, type RequestRows } from "./request-row.ts";
 import type { DataRequest } from "./requests.ts";
 import { SHOWS_DOCUMENTS } from "./targets.ts";
 
-/** The longest that a request waits for a commit. A server or a client that closes waits for its answer. */
+/**
+ * A short wait for a commit. The gateways use it, because a closing server waits for their steps.
+ * A node lets a request wait for up to `LIVE_WAIT_MS`.
+ */
 export const CHANGES_WAIT_MS = 1000;
 
 /** The settings of a store's change log. The defaults apply until a setting is first given. */
@@ -400,7 +403,7 @@ export const CHANGE_ROWS: RequestRows<{
   },
 };
 
-/** A reader of changes asks every second, whether there are any or not. */
+/** A reader of changes asks again and again, whether there are any or not. */
 function hasNoChanges({ changes }: RawChanges): boolean {
   return changes.length === 0;
 }

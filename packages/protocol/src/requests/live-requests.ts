@@ -2,6 +2,7 @@
  * The requests of live queries. A reader keeps its own copy of the result, and asks again and again for what follows it.
  * The node keeps nothing for a reader. So any node can answer the next request, and rights are checked for each.
  */
+import { isKvsError } from "@kvs/env";
 import { badArgument } from "../base/arguments.ts";
 import { protocolError } from "../base/protocol-error.ts";
 import { Encoded } from "../data/encoded.ts";
@@ -149,6 +150,15 @@ export const LIVE_ROWS: RequestRows<{ live: 96; liveAll: 98 }> = {
     },
   },
 };
+
+/**
+ * Whether the error of a remote request says that no node can serve it for now. Live queries and
+ * feeds wait for such an outage to end. `TXN_CLOSED` is then about the node's store.
+ */
+export function isOutage(error: unknown): boolean {
+  const codes = ["DEADLINE_EXCEEDED", "CONNECTION_LOST", "TXN_CLOSED"];
+  return isKvsError(error) && (error.retryable || codes.includes(error.code));
+}
 
 /** Whether a request polls one live query, or a group. */
 export function isLive(request: {

@@ -255,7 +255,10 @@ export function isPoll({ code }: RequestKind): boolean {
   return (
     code === LIVE_ROWS.live.code ||
     code === LIVE_ROWS.liveAll.code ||
-    code === QUEUE_ROWS.awaitJobs.code
+    code === QUEUE_ROWS.awaitJobs.code ||
+    code === CHANGE_ROWS.watch.code ||
+    code === CHANGE_ROWS.watchKeys.code ||
+    code === CHANGE_ROWS.watchAll.code
   );
 }
 

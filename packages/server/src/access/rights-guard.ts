@@ -14,9 +14,17 @@
  *    when only `ruled` is left.
  * 7. A transaction that may come to need the rules begins at the second guard. Each of its requests is decided as it would be
  *    outside. One that the ordinary rights allow passes both guards and skips the rules, so rules 1 to 4 hold for those rights.
+ * 8. A change of the rights ends the wait of each feed, so that rule 1 refuses it at once.
  */
 import { toHex } from "@kvs/codec/internal";
-import { type Clock, FreshSet, type KvsError, isKvsError } from "@kvs/env/internal";
+import {
+  CancelSource,
+  type Clock,
+  FreshSet,
+  type KvsError,
+  eitherSignal,
+  isKvsError,
+} from "@kvs/env/internal";
 import {
   type AnswerTo,
   type Batches,
@@ -31,6 +39,7 @@ import {
   type RequestContext,
   type RequestOf,
   type TransactionExecutor,
+  isWatch,
   ownedAnswer,
 } from "@kvs/protocol/internal";
 import { type Accounts } from "../accounts/account-view.ts";
@@ -107,6 +116,8 @@ export class RightsGuard implements DatabaseExecutor {
   readonly #transactions = new FreshSet<Watched>();
   /** Rule 6. */
   #ruled: RightsGuard | undefined;
+  /** Rule 8. */
+  #rightsChange = new CancelSource();
   #pruneAt = PRUNE_TRANSACTIONS;
   /** Changes of the accounts that this connection waits for. */
   readonly #changes = new Set<RequestOf<"changeAccounts">>();
@@ -164,6 +175,8 @@ export class RightsGuard implements DatabaseExecutor {
     if (rights === this.#rights) return;
     this.#rights = rights;
     this.#ruled?.refresh();
+    this.#rightsChange.cancel();
+    this.#rightsChange = new CancelSource();
     const writes = this.#writes;
     this.#writes = { count: 0 };
     if (writes.count > 0) this.#deps.outlasting(new Promise((ended) => (writes.ended = ended)));
@@ -237,10 +250,14 @@ export class RightsGuard implements DatabaseExecutor {
   #pass(executor: Executor, request: DataRequest, context: RequestContext): unknown {
     const { kind, answer: format } = REQUEST_FORMATS[request.type];
     if (kind.isWrite) return this.#write(executor, request, context);
-    const answer = executor.execute(request, context);
+    const answer = executor.execute(request, isWatch(request) ? this.#watching(context) : context);
     if (format.type === "batches") return this.#checkedSteps(request, answer as Batches<unknown>);
     if (answer instanceof Promise) return this.#checkedLater(request, answer);
     return request.type === "get" ? answer : shownAnswer(this.#rights!, request, answer);
+  }
+
+  #watching(context: RequestContext): RequestContext {
+    return { ...context, signal: eitherSignal(this.#rightsChange.signal, context.signal) };
   }
 
   #checkedLater(request: DataRequest, answer: Promise<unknown>): Promise<unknown> {

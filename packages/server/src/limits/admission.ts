@@ -38,7 +38,7 @@ export class Admission {
   }
 
   /**
-   * The polls of live queries, which have the same bounds for themselves. They wait for seconds, so among the other requests
+   * The polls of live queries and feeds, which have the same bounds for themselves. They wait for seconds, so among the other requests
    * they would take the room of writes, and a closing server would wait for them.
    */
   get polls(): Admission {

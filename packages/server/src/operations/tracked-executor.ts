@@ -192,8 +192,8 @@ export class TrackedExecutor implements DatabaseExecutor {
 
   #leave(request: DataRequest, beganMs: number, ended: Operation | undefined): void {
     ended?.end();
-    // A watch and a poll spend their time waiting for writes.
-    if (request.type !== "watch" && !isPoll(REQUEST_FORMATS[request.type].kind))
+    // A poll spends its time waiting for writes.
+    if (!isPoll(REQUEST_FORMATS[request.type].kind))
       this.#count(collectionOf(request), usageKindOf(request), beganMs);
   }
 

@@ -42,6 +42,51 @@ export const CHANGE_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a feed with startOver takes a new snapshot after a drop, a rename and lost history",
+    async run(database) {
+      const things = database.collection<{ _id: string }>("things");
+      await things.insert({ _id: "a" });
+      await using feed = things.watch({}, { snapshot: true, startOver: true });
+      const nextIds = async (): Promise<unknown> => {
+        const { isSnapshot, changes } = await next(feed);
+        return [isSnapshot, ...changes.map((change) => "id" in change && change.id)];
+      };
+      assert.deepEqual(await nextIds(), [true, "a"]);
+
+      await things.insert({ _id: "b" });
+      assert.deepEqual(await nextIds(), [undefined, "b"]);
+      await things.drop();
+      assert.deepEqual(await nextIds(), [true]);
+      await database.collection("others").insert({ _id: "c" });
+      await database.renameCollection("others", "things");
+      assert.deepEqual(await nextIds(), [true, "c"]);
+      await database.setChangeRetention({ mode: "off" });
+      await expectError("CHANGES_OFF", nextIds);
+      await things.insert({ _id: "d" });
+      await database.setChangeRetention({ mode: "auto" });
+      assert.deepEqual(await nextIds(), [true, "c", "d"]);
+      await expectError("BAD_OPTION", async () => things.watch({}, { startOver: true }));
+    },
+  },
+  {
+    name: "after lost history, only the feed of keys that has startOver goes on",
+    async run(database) {
+      await database.kv.put("flag:a", 1);
+      await using plain = database.kv.watch({ prefix: "flag:", snapshot: true });
+      await using copy = database.kv.watch({ prefix: "flag:", snapshot: true, startOver: true });
+      await Promise.all([next(plain), next(copy)]);
+
+      await database.setChangeRetention({ mode: "off" });
+      await database.kv.delete("flag:a");
+      await database.setChangeRetention({ mode: "auto" });
+
+      await expectError("HISTORY_LOST", () => next(plain));
+      const { isSnapshot, changes } = await next(copy);
+      assert.deepEqual([isSnapshot, changes], [true, []]);
+      assert.equal(copy.isConnected, true);
+    },
+  },
+  {
     name: "return() ends a feed that waits for a commit, and a later loop misses nothing",
     async run(database) {
       const things = database.collection("things");

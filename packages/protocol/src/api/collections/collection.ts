@@ -779,7 +779,9 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
 
   watch(filter?: object, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>> {
     this.#refuseTransaction("cannot watch changes");
-    const find = (): Cursor<Stored<T, Id>> => this.find(filter === undefined ? {} : { filter });
+    // A read with the handle's consistency could be older than the feed's first token.
+    const find = (): Cursor<Stored<T, Id>> =>
+      this.find(filter === undefined ? {} : { filter }, { consistency: "linearizable" });
     const watched = { name: this.name, filter, find };
     return new ExecutorFeed(this.#executor, options, watched, this.#readers);
   }

@@ -10,6 +10,7 @@ import {
 import { exact } from "../../executors/exact-reads.ts";
 import type { Executor, CallerContext } from "../../executors/executor.ts";
 import { objectOf } from "../../data/encoded.ts";
+import type { RawChanges } from "../../requests/change-requests.ts";
 import {
   LIVE_WAIT_MS,
   type LiveAnswer,
@@ -75,6 +76,8 @@ export interface LiveReaders {
    * so they share a poll. A first poll is never shared, because its answer must not be older than the call.
    */
   readonly polls: Map<string, Poll>;
+  /** The same for change feeds, by their subject and token. */
+  readonly feedPolls: Map<string, Promise<RawChanges | undefined>>;
   /** Of the handle. The polls of groups go through it. */
   readonly executor: Executor;
   /** Those that the callers of `joinGroup` share. */

@@ -71,7 +71,7 @@ export interface TypedCalls<App extends DatabaseDefinition> {
   /** Returns a handle that acts as a user with these claims, so that rules apply to its calls. */
   as(claims: object): TypedRuledDatabase<App>;
   /** Returns a feed of the commits that change keys or the definition's collections. */
-  watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<ChangeOf<App>>;
+  watch(options?: Omit<WatchOptions, "snapshot" | "startOver">): ChangeFeed<ChangeOf<App>>;
   /** Returns one of the definition's queues. Its schema parses the data of each added job. */
   queue<Data = AnyData, Name extends QueueName<App> = QueueName<App>>(
     name: Name,
