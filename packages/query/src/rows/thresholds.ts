@@ -21,6 +21,8 @@ const USUAL = {
   /** The rows that wait for live queries, and for each query that runs. Beyond it, queries run again. */
   // oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- for isolatedDeclarations
   liveWaitingBytes: poolSize("liveCommits") as number,
+  /** The recent changes that are kept for feeds. A feed that is further behind reads the change log. */
+  feedKeptBytes: 8_388_608,
   /** How far the stored ceiling of a collection's document versions rises at once. Each rise takes a commit. */
   versionStep: 1_000_000,
 } as const;

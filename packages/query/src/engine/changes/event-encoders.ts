@@ -13,6 +13,7 @@ import {
   toPlain,
   joinMembers,
 } from "@kvs/codec/internal";
+import { type Soon } from "@kvs/env/internal";
 import {
   type RawChange,
   type RequestOf,
@@ -32,14 +33,24 @@ import {
   type GivenStage,
   type PipelineContext,
   givenStages,
+  planWithin,
 } from "../../execution/aggregate/stage.ts";
 import { type DocumentRows } from "../../execution/document-rows.ts";
+import { type RowStore } from "../../rows/row-store.ts";
 import { decodeValueRow, keyOfRow, sequenceOf, storedDocument } from "../../rows/rows.ts";
 import { isSeriesKey } from "../../indexes/series/series-rows.ts";
 import { planForSource } from "../../indexes/series/sorted-meta.ts";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { membersOf } from "../../language/bson-bytes.ts";
 import { errorAt } from "../../language/expression/operator.ts";
+import { type DispatchedPlan } from "../live/query-dispatch.ts";
+import {
+  type Topic,
+  collectionTopic,
+  databaseTopic,
+  filterTopic,
+  keysTopic,
+} from "./feed-dispatch.ts";
 import { type Place } from "./log-reader.ts";
 import {
   type LoggedChange,
@@ -62,18 +73,54 @@ const INTERNAL_DATABASES: ReadonlySet<string> = new Set(["admin", "config", "loc
 /** What the pipeline of a request makes of one document; `undefined` if it drops it. */
 type Pass = (data: Uint8Array) => Promise<Uint8Array | undefined>;
 
+/** What a request's encoder is made with. */
+export interface EncoderDependencies {
+  readonly database: string;
+  /** Absent if the request has no selection. A run is the largest part of a waiting request. */
+  readonly run: PipelineRun | undefined;
+  readonly rows: RowStore;
+  readonly documentsOf: (database: string) => DocumentRows;
+  readonly hide: Hider | undefined;
+}
+
 /** @throws {KvsError} `QUERY_…`. */
-export async function encoderOf(
+export function encoderOf(
   request: WatchRequest,
+  { database, run, rows, documentsOf, hide }: EncoderDependencies,
+): Soon<EventEncoder> {
+  const scope = scopeOf(request, database, hide);
+  const passAll: Pass = async (data) => rows.budget.wait()?.then(() => data) ?? data;
+  if (request.type === "watchKeys")
+    return new KeyEventEncoder(scope, passAll, request, rows.publishedTs);
+  if (run === undefined) return new EventEncoder(scope, passAll);
+  return selectingEncoder(request.selection!.bytes, scope, run, documentsOf);
+}
+
+function scopeOf(request: WatchRequest, database: string, hide: Hider | undefined): Scope {
+  if (request.type === "watchAll") {
+    const topic = databaseTopic(undefined, false);
+    return { database: undefined, collection: undefined, withKeys: false, hide, topic };
+  }
+  if (request.type === "watchKeys") {
+    const topic = keysTopic(database, request.range);
+    return { database, collection: undefined, withKeys: true, hide, topic };
+  }
+  const { collection, withKeys } = request;
+  if (collection === undefined)
+    return { database, collection, withKeys, hide, topic: databaseTopic(database, withKeys) };
+  checkCollectionName(collection);
+  return { database, collection, withKeys, hide, topic: collectionTopic(database, collection) };
+}
+
+/** @param selection An encoded `WatchQuery`. */
+async function selectingEncoder(
+  selection: Uint8Array,
+  scope: Scope,
   run: PipelineRun,
   documentsOf: (database: string) => DocumentRows,
-  hide: Hider | undefined,
 ): Promise<EventEncoder> {
-  const collection = request.type === "watch" ? request.collection : undefined;
-  if (collection !== undefined) checkCollectionName(collection);
-  const query: WatchQuery = request.selection
-    ? await decodeAggregation(request.selection.bytes, run)
-    : { pipeline: [] };
+  const { collection } = scope;
+  const query: WatchQuery = await decodeAggregation(selection, run);
   const stages = givenStages(query.pipeline as never, "pipeline");
   const { splitsEvents } = checkStages(stages, query);
   const isOfCollection =
@@ -91,14 +138,8 @@ export async function encoderOf(
     for await (const [result] of stage(input())) if (result) return wholeBytes(result);
     return undefined;
   };
-  const scope = {
-    database: request.type === "watchAll" ? undefined : run.database,
-    collection,
-    withKeys: request.type === "watch" && request.withKeys,
-    hide,
-  };
-  if (request.type === "watchKeys")
-    return new KeyEventEncoder(scope, pass, request, documentsOf(run.database).rows.publishedTs);
+  if (isOfCollection)
+    return new EventEncoder(filtered(scope, selection, stages[0]!, context), pass);
   if (query.stream === undefined) return new EventEncoder(scope, pass);
   // The query is decoded exactly, so a version may have come as a `bigint` or a `Double`.
   const fromVersion = query.stream.fromVersion && Number(toPlain(query.stream.fromVersion));
@@ -108,6 +149,20 @@ export async function encoderOf(
     { ...query.stream, fromVersion, splitsEvents },
     { documentsOf, turns: run, leads: documentsOf(run.database).rows.leads },
   );
+}
+
+/** The scope of a feed whose pipeline selects documents. Its first stage may narrow the topic. */
+function filtered(
+  scope: Scope,
+  selection: Uint8Array,
+  { name, operand }: GivenStage,
+  context: PipelineContext,
+): Scope {
+  const isCollated = context.collation !== undefined;
+  const topic = name === "$match" ? filterTopic(scope.topic, selection, isCollated) : undefined;
+  if (topic === undefined) return { ...scope, hasFilter: true };
+  const planOf = (): DispatchedPlan => planWithin(context, { filter: operand as never });
+  return { ...scope, hasFilter: true, topic, planOf };
 }
 
 /** The filter of a feed selects what a query of its collection finds. */
@@ -148,26 +203,28 @@ interface Scope {
   readonly withKeys: boolean;
   /** Present for a ruled caller. */
   readonly hide: Hider | undefined;
+  /** Whether a filter selects the documents of the collection. */
+  readonly hasFilter?: true;
+  /** Covers all changes that the reader wants. */
+  readonly topic: Topic;
+  /** Gives the filter of the topic, if it has one. */
+  readonly planOf?: () => DispatchedPlan;
 }
 
 /** Tells changes as `ChangeFeed` delivers them. */
 export class EventEncoder {
+  readonly scope: Scope;
   readonly fromVersion: number | undefined;
   /** As `RequestContext.afterVersion`. */
   afterVersion = 0;
   /** The values of `onlyFor` that mean this reader. */
   protected readonly readers: readonly LoggedChange["onlyFor"][] = ["feeds"];
-  protected readonly scope: Scope;
   protected readonly pass: Pass;
 
   constructor(scope: Scope, pass: Pass, fromVersion?: number) {
     this.scope = scope;
     this.pass = pass;
     this.fromVersion = fromVersion;
-  }
-
-  get hide(): Hider | undefined {
-    return this.scope.hide;
   }
 
   /** Where it goes on after a token. */
@@ -203,6 +260,13 @@ export class EventEncoder {
     if (scope.collection !== undefined)
       return scope.collection === collection || scope.collection === to;
     return scope.withKeys || collection !== "" || type === "dropDatabase";
+  }
+
+  /** Whether a change creates the collection, whose collation the filter was compiled without. */
+  isOutdatedBy({ type, database, collection }: LoggedChange): boolean {
+    const { scope } = this;
+    const isCreated = type === "create" && database === scope.database;
+    return isCreated && collection === scope.collection && scope.hasFilter === true;
   }
 
   /** Whether an `invalidate` follows this change. */
@@ -245,7 +309,7 @@ class KeyEventEncoder extends EventEncoder {
   constructor(scope: Scope, pass: Pass, request: RequestOf<"watchKeys">, publishedTs: number) {
     const { range, afterVersion } = request;
     const after = afterVersion !== undefined && afterVersion > publishedTs ? 0 : afterVersion;
-    super({ ...scope, withKeys: true }, pass, after === undefined ? undefined : after + 1);
+    super(scope, pass, after === undefined ? undefined : after + 1);
     this.#range = range;
   }
 

@@ -1,6 +1,6 @@
 /** Finds places in the change log, and reads what follows them. */
 import { concatBytes } from "@kvs/codec/internal";
-import { protocolError } from "@kvs/protocol/internal";
+import { type RawChange, protocolError } from "@kvs/protocol/internal";
 import { type Entry, type Timestamp } from "@kvs/txn";
 import {
   type Head,
@@ -16,6 +16,11 @@ import {
   rowsIn,
   tokenOf,
 } from "../../rows/change-log-rows.ts";
+
+/** What one read passes of the log. */
+export const PASSED_BYTES_MAX: number = 4 << 20;
+/** About what a change takes beside its values. */
+const CHANGE_BYTES = 200;
 
 /** A position, with the count of changes that its commit has. */
 export interface Place extends Position {
@@ -57,6 +62,18 @@ async function placeBefore(rows: Rows, start: number, fromVersion: Timestamp): P
     else high = middle;
   }
   return endOf(before);
+}
+
+/** Compares two positions in the log of one store. */
+export function isBefore(left: Position, right: Position): boolean {
+  return left.version === right.version
+    ? left.ordinal < right.ordinal
+    : left.version < right.version;
+}
+
+/** About what a change takes in memory. */
+export function bytesOf(change: LoggedChange | RawChange | undefined): number {
+  return CHANGE_BYTES + (change?.value?.length ?? 0) + (change?.previous?.length ?? 0);
 }
 
 function endOf({ offset, version, count }: Head): Place {

@@ -1,5 +1,5 @@
 /**
- * Finds the live queries of one collection that a written document can affect, without a look at the others:
+ * Finds the live queries or feeds of one collection that a written document can affect, without a look at the others:
  *
  * - those that hold the document, which may leave them;
  * - those with an equality or an `$in` that the document satisfies, also in each branch of an `$or`;
@@ -46,13 +46,16 @@ interface Equality {
   readonly values: readonly string[];
 }
 
+/** What the dispatch needs to know of a query. */
+export type DispatchedPlan = Pick<QueryPlan, "filter" | "collation">;
+
 export class QueryDispatch<Q> {
   readonly #holders = new FreshMap<string, Q[]>();
   readonly #paths = new Map<string, PathQueries<Q>>();
   readonly #equalities = new Map<Q, readonly Equality[]>();
   readonly #others = new Set<Q>();
 
-  add(query: Q, { filter, collation }: QueryPlan): void {
+  add(query: Q, { filter, collation }: DispatchedPlan): void {
     const equalities = this.#equalitiesOf(filter, collation !== undefined);
     if (equalities === undefined) {
       this.#others.add(query);
