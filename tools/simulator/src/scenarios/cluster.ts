@@ -22,6 +22,8 @@ const SEEDS_PER_HOT_TRANSACTIONS = 4;
 const SEEDS_PER_HTTP_WRITES = 4;
 /** One in so many seeds has the workload `TrueDates`. */
 const SEEDS_PER_TRUE_DATES = 3;
+/** One in so many seeds has the workload `Feeds`. The change log turns blind writes off. */
+const SEEDS_PER_FEEDS = 3;
 
 /** Whole clusters of the real server, with the real client, under every fault that connections endure. */
 export const clusterScenario: Scenario = {
@@ -66,6 +68,7 @@ export const clusterScenario: Scenario = {
       hasHotTransactions: seed % SEEDS_PER_HOT_TRANSACTIONS === SEEDS_PER_HOT_TRANSACTIONS - 1,
       hasHttpWrites: seed % SEEDS_PER_HTTP_WRITES === 1,
       hasTrueDates: seed % SEEDS_PER_TRUE_DATES === 2,
+      hasFeeds: seed % SEEDS_PER_FEEDS === 1,
       hasSlowReads: hasSlowReads(seed),
       // Transfers end transactions, so they would hide whether a leader can stay.
       ...(seed % SEEDS_PER_STRESS === 0 && { hasStress: true, canTransfer: false }),

@@ -58,6 +58,8 @@ export interface ClusterKnobs {
   readonly hasHttpWrites?: boolean;
   /** Whether clients compare the dates that they get with the true time. */
   readonly hasTrueDates?: boolean;
+  /** Whether clients also follow change feeds. */
+  readonly hasFeeds?: boolean;
   /** Whether scheduled verifications run during the faults. */
   readonly verifies?: boolean;
   /** Whether the run has a phase of `Stress`. */

@@ -38,6 +38,7 @@ import { RollingRestart } from "./rolling-restart.ts";
 import { RunDriver } from "./run-driver.ts";
 import { type Workload } from "./workload.ts";
 import { Crowds } from "./workloads/crowds.ts";
+import { Feeds } from "./workloads/feeds.ts";
 import { FieldLists } from "./workloads/field-lists.ts";
 import { HotKeys } from "./workloads/hot-keys.ts";
 import { HotTransactions } from "./workloads/hot-transactions.ts";
@@ -378,5 +379,6 @@ function workloadsOf(
     ...(hasHotKeys ? [new HotKeys()] : []),
     ...(knobs.hasHotTransactions === true ? [new HotTransactions(), new Crowds()] : []),
     ...(knobs.hasFieldLists === true ? [new FieldLists()] : []),
+    ...(knobs.hasFeeds === true ? [new Feeds(isFull)] : []),
   ];
 }

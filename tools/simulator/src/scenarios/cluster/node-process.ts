@@ -27,7 +27,7 @@ export async function runNode(
     fleet,
     name,
     knobs.focus === undefined
-      ? withBacklog(fleet, world)
+      ? withFewKeptChanges(fleet, withBacklog(fleet, world))
       : withSmallThresholds(world, simulation.seed),
   );
   // History would fill a tight disk for good.
@@ -112,6 +112,14 @@ function withMemory(fleet: ClusterFleet, name: string, environment: Environment)
   const memory = new MemoryBudget(requestBytes);
   fleet.budgets.set(name, memory);
   return { ...environment, memory };
+}
+
+/** In half of the runs with feeds, a node keeps only a few changes, so feeds also read the log. */
+function withFewKeptChanges({ deps }: ClusterFleet, world: Environment): Environment {
+  if (deps.knobs.hasFeeds !== true || deps.simulation.seed % 2 !== 0) return world;
+  const threshold = (name: string, usual: number): number =>
+    name === "query.feedKeptBytes" ? 2000 : (world.hooks.threshold?.(name, usual) ?? usual);
+  return { ...world, hooks: { ...world.hooks, threshold } };
 }
 
 /** In a quarter of the plain runs, every write in flight is a backlog, for which later writes wait. */
