@@ -14,6 +14,9 @@ const SHARED_TURN_MS = 0.25;
 /** The most consecutive turns that long work yields to short work. */
 const LEFT_OUT_MAX = 3;
 
+/** Rule 7 of `TurnBudget`: one for the work that makes commits, and one for applying them. */
+const EXTRA_BUDGETS = 2;
+
 /** The most tasks that resume in one turn. Each needs a callback, which costs time also in the turns that have none left for it. */
 const CALLBACKS_MAX = 128;
 
@@ -25,8 +28,8 @@ const CALLBACKS_MAX = 128;
  * 1. New work runs before resumed work, so a short write does not wait for all long ones.
  * 2. Resumed work skips a turn in which short work ran. Short work is usually one step of several,
  *    and a write would otherwise wait for a slice of long work at each step.
- * 3. After three skipped turns, one task resumes however long the turn has lasted, so no task
- *    starves. Tasks resume in round-robin order.
+ * 3. After three skipped turns, resumed work gets a whole budget however long the turn has lasted,
+ *    so no task starves. Tasks resume in round-robin order.
  * 4. Owners resume in round-robin order, and the tasks of one owner share that owner's turns. So a
  *    hundred scans of one tenant get as much time as one scan of another. A task belongs to the
  *    owner that was set last in its turn, and keeps that owner while it waits here. After waiting
@@ -37,9 +40,9 @@ const CALLBACKS_MAX = 128;
  * 6. When a resumed task waits again, the current owner is cleared. Otherwise the work that runs
  *    next, such as a commit whose sync has finished, would inherit that owner, and wait behind all
  *    of its tasks.
- * 7. If new work has waited through a turn and none of it ran, it gets a budget of its own in the
- *    next. Otherwise a flood of requests, which do not wait here, would keep their own commits from
- *    being applied.
+ * 7. If new work has waited since the last turn, and work that did not wait has spent this one, the
+ *    first two tasks get a budget each. Otherwise a flood of requests would keep their own commits
+ *    from being applied.
  *
  * In a simulation, computation takes no time, so work is never interrupted.
  *
@@ -66,9 +69,10 @@ export class TurnBudget extends ManyFields {
   #resumedOwner: object | undefined;
   /** Whether a task resumed in this turn. */
   #hasGoneOn = false;
-  /** Whether new work that had waited ran in this turn, and whether rule 7 applies to this turn. */
-  #hasBegun = false;
-  #isOverdue = false;
+  /** Whether the rest of this turn is the budget of rule 3. */
+  #isForResumed = false;
+  /** The budgets that rule 7 may still give in this turn. */
+  #extraBudgets = 0;
   /** Whether short work ran at the end of this turn. */
   #isShort = false;
   /** Whether long work skips this turn, once decided; and how many turns it has skipped since it last ran. */
@@ -106,8 +110,8 @@ export class TurnBudget extends ManyFields {
         this.owner = undefined;
         this.#resumedOwner = undefined;
         this.#hasGoneOn = false;
-        this.#isOverdue = this.#beginning.size > 0 && !this.#hasBegun;
-        this.#hasBegun = false;
+        this.#isForResumed = false;
+        this.#extraBudgets = this.#beginning.size > 0 ? EXTRA_BUDGETS : 0;
         this.#isShort = false;
         this.#isLeftOut = undefined;
       });
@@ -180,17 +184,29 @@ export class TurnBudget extends ManyFields {
     for (let last = this.#last.shift(); last !== undefined; last = this.#last.shift()) {
       this.#callOnce(last);
     }
-    if (this.#isOverdue && this.#startMs !== undefined) this.#startMs = this.#clock.monotonicMs();
-    this.#isOverdue = false;
-    const hasTime = !this.isSpent();
-    const next = (hasTime ? this.#nextToBegin() : undefined) ?? this.#nextToGoOn(hasTime);
+    const hasTime = this.#findTime();
+    const mayBegin = hasTime && !(this.#isForResumed && this.#goingOn.size > 0);
+    const next = (mayBegin ? this.#nextToBegin() : undefined) ?? this.#nextToGoOn(hasTime);
     if (next === undefined || --this.#waitingCount >= CALLBACKS_MAX) this.#clock.defer(this.#admit);
     next?.();
   };
 
+  /** Whether this turn has time for a waiting task, if need be by rule 7. */
+  #findTime(): boolean {
+    if (!this.isSpent()) {
+      if (this.#extraBudgets === EXTRA_BUDGETS) this.#extraBudgets = 0;
+      return true;
+    }
+    if (this.#extraBudgets === 0 || this.#beginning.size === 0 || this.#pauseCount > 0)
+      return false;
+    this.#extraBudgets--;
+    this.#startMs = this.#clock.monotonicMs();
+    return true;
+  }
+
   #nextToBegin(): (() => void) | undefined {
     const next = takeNext(this.#beginning);
-    if (next !== undefined) this.#isShort = this.#hasBegun = true;
+    if (next !== undefined) this.#isShort = true;
     return next;
   }
 
@@ -200,6 +216,11 @@ export class TurnBudget extends ManyFields {
     this.#isLeftOut ??= this.#leavesOut();
     if (this.#isLeftOut) return undefined;
     this.#hasGoneOn = true;
+    if (!hasTime) {
+      this.#startMs = this.#clock.monotonicMs();
+      this.#isForResumed = true;
+      this.#extraBudgets = 0;
+    }
     return takeNext(this.#goingOn);
   }
 

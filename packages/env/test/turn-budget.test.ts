@@ -147,6 +147,21 @@ test("work that waits to begin gets a slice of its own while other work fills ev
   await applying;
 });
 
+test("resumed work gets a whole slice in every fourth turn while new work fills each turn", async () => {
+  const clock = new ManualClock();
+  const budget = TurnBudget.of(clock);
+  const counts = { begin: 0, wait: 0 };
+  const run = async (call: "begin" | "wait"): Promise<void> => {
+    for (; counts[call] < 200; counts[call]++, clock.nowMs++) await budget[call]();
+  };
+  const all = Promise.all([run("begin"), run("begin"), run("wait"), run("wait")]);
+
+  await endTurns(clock, 20);
+
+  expect(counts.wait).toBeGreaterThan(counts.begin / 5);
+  await Promise.all([all, endTurns(clock, 100)]);
+});
+
 test("what others wait for is done before the next slice of long work, once, and in its order", async () => {
   const clock = new ManualClock();
   const done: string[] = [];

@@ -259,7 +259,7 @@ export class GroupCommit extends ManyFields {
   /** Every later record waits for these steps, so they go before other long work. */
   async #fill(steps: Iterator<void>): Promise<void> {
     const turns = TurnBudget.of(this.#environment.clock);
-    do await turns.begin();
+    do await turns.begin(this);
     while (steps.next().done !== true);
   }
 

@@ -73,7 +73,7 @@ export class Applier {
       const results = await this.#machine.apply(slice, point);
       this.#point = point;
       applied(slice, results);
-      await budget.begin(); // every write waits for what is applied
+      await budget.begin(this); // every write waits for what is applied, so it queues behind none
     }
   }
 

@@ -149,6 +149,8 @@ export class ClientConnection extends ManyFields {
   #isPaused = false;
   /** Whether a call of `#continue` is scheduled. No request begins before that call. */
   #isContinuing = false;
+  /** True during that call, if it has found the turn's budget spent. */
+  #wasTurnSpent = false;
   #isReleased = false;
   #lastHeardMs: number;
   /** The socket's `receivedBytes` after the last whole frame, and at the last sweep. */
@@ -645,14 +647,24 @@ export class ClientConnection extends ManyFields {
     this.end(error);
   }
 
-  /** Continues in the next turn, so that other connections are served first. */
+  /**
+   * Continues in the next turn, so that other connections are served first. If others have spent that
+   * turn, only one request begins. The connection then queues for a slice of its own, or it would get
+   * one request per turn for as long as they are busy.
+   */
   #continueSoon(): void {
     if (this.#isContinuing) return;
     this.#isContinuing = true;
-    this.#host.environment.clock.defer(() => {
+    const { budget, environment } = this.#host;
+    const resume = (): void => {
       this.#isContinuing = false;
+      this.#wasTurnSpent = budget.isSpent();
       this.#continue();
-    });
+      this.#wasTurnSpent = false;
+    };
+    const slice = this.#wasTurnSpent ? budget.begin(this) : undefined;
+    if (slice === undefined) environment.clock.defer(resume);
+    else slice.then(resume).catch((error: unknown) => this.#host.crash(error));
   }
 
   #settled(isOneOfMany = false): void {

@@ -157,6 +157,8 @@ export class Exchange {
   handle(frame: ReceivedFrame): boolean {
     this.#isHandling = true;
     this.gate.refresh();
+    // Connections take turns at the CPU, unless a guard names a tenant or an account instead.
+    this.deps.budget.owner = this;
     let isEnd = false;
     let bytes = 0;
     for (let left = SLICE_REQUESTS; left > 0 && bytes < SLICE_BYTES && !isEnd; left--) {

@@ -203,7 +203,7 @@ export class BatchQueue {
     }
     this.#isBusy = true;
     try {
-      await this.#budget.begin();
+      await this.#budget.begin(this); // not behind the evaluations of thousands of later writes
       const delay = delayMs();
       if (delay > 0) await sleep(clock, delay);
       await this.reserveSpace(demand);
