@@ -13,3 +13,14 @@ test("transactions beyond the limit of a connection wait for a slot, and need fe
 
     expect(begin.mock.calls.length).toBeLessThan(5 * numbers.length);
   }));
+
+test("a transaction that has timed out reports that, although its slot was needed meanwhile", () =>
+  withServer({ server: { limits: { transactionsMax: 1 } } }, async (world) => {
+    await using db = await world.connect();
+    const idle = await db.begin({ timeoutMs: 100 });
+    await world.sleep(3000);
+
+    await db.transaction((tx) => tx.put("key", 1));
+
+    await expect(idle.get("key")).rejects.toMatchObject({ code: "TXN_TIMEOUT", retryable: true });
+  }));

@@ -26,11 +26,13 @@ export interface BegunTransaction {
 /**
  * The transactions of one connection, by number. BEGIN counts from 1, and BEGIN_AHEAD adds the
  * client's serial to `AHEAD_NUMBERS_FROM`. No number is used twice. A transaction that a timeout or
- * a conflict has ended stays until its slot is needed, so that a late call learns the reason.
+ * a conflict has ended is remembered, so that a late call learns the reason.
  */
 export class TransactionTable {
   readonly #options: TransactionTableOptions;
   readonly #transactions = new FreshMap<number, ClientTransaction>();
+  /** The latest ended transactions whose slots were needed, the oldest first. */
+  readonly #ended = new Map<number, ClientTransaction>();
   /** The number of `begin` calls that hold a slot, but are not in the map yet. */
   #beginningCount = 0;
   #lastNumber = 0;
@@ -105,12 +107,12 @@ export class TransactionTable {
   }
 
   find(number: number): ClientTransaction | undefined {
-    return this.#transactions.get(number);
+    return this.#transactions.get(number) ?? this.#ended.get(number);
   }
 
   /** @throws {KvsError} `TXN_ENDED` if there is no transaction with this number. */
   get(number: number): ClientTransaction {
-    const transaction = this.#transactions.get(number);
+    const transaction = this.find(number);
     if (transaction !== undefined) return transaction;
     // The code belongs to @kvs/txn, so `protocolError` cannot make this error.
     const message = `transaction ${number} of this connection has ended or was never started; start a new transaction`;
@@ -119,7 +121,7 @@ export class TransactionTable {
 
   /** Forgets a transaction, without ending it. */
   remove(number: number): void {
-    this.#transactions.delete(number);
+    if (!this.#transactions.delete(number)) this.#ended.delete(number);
   }
 
   /** Forgets a transaction once its commit or prepare has settled. Returns that promise. */
@@ -164,8 +166,11 @@ export class TransactionTable {
     const { transactionsMax, clock } = this.#options;
     if (this.#transactions.size + this.#beginningCount < transactionsMax) return;
     if (this.#fullError !== undefined) throw this.#fullError;
-    for (const [number, { isOpen }] of this.#transactions) {
-      if (!isOpen) this.#transactions.delete(number);
+    for (const [number, transaction] of this.#transactions) {
+      if (transaction.isOpen) continue;
+      this.#transactions.delete(number);
+      this.#ended.set(number, transaction);
+      if (this.#ended.size > transactionsMax) this.#ended.delete(this.#ended.keys().next().value!);
     }
     if (this.#transactions.size + this.#beginningCount < transactionsMax) return;
     this.#fullError = protocolError(
