@@ -127,8 +127,8 @@ export class ContentionQueue {
     throwIfCanceled(kill);
     const sinceMs = clock.monotonicMs();
     const waitingCount = this.#waiters.length;
-    const arrival = { waitingCount, deadlineMs, isReturning: ticket.isAdmitted };
-    if (this.#pace?.decide(arrival, sinceMs) === "refuse") throw crowdError(waitingCount, subject);
+    if (!ticket.isAdmitted && this.#pace?.admits(waitingCount, sinceMs, deadlineMs) === false)
+      throw crowdError(waitingCount, subject);
     if (waitingCount === 0) this.#movedMs = sinceMs;
     const { promise, resolve } = Promise.withResolvers<void>();
     const wake = (): void => resolve();

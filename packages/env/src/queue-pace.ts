@@ -2,7 +2,7 @@
  * Bounds a queue of contending callers in time. Every such queue has one: the waits for a lock, the
  * retries that reserve a key, and a `ContentionQueue`.
  *
- *   unmeasured ──(two windows)──▶ measured ──(refusals go on)──▶ overloaded
+ *   unmeasured ──(one window)───▶ measured ──(refusals go on)──▶ overloaded
  *                                     ▲──(fewer callers arrive than are served)──┘
  *
  * 1. A caller is refused when it arrives, or never. Those that were admitted keep their order.
@@ -12,8 +12,6 @@
  *    only once callers have really waited for long.
  * 4. An overloaded queue admits callers only for a short wait. It serves just as many, and has no
  *    backlog to work off when the load falls.
- * 5. A caller that holds something scarce while it waits, such as a driver's connection, joins only a
- *    short queue. Otherwise it is told to retry, or refused if the queue is overloaded.
  *
  * Source: rule 4 is the idea of Nichols & Jacobson, "Controlling Queue Delay" (2012).
  */
@@ -22,6 +20,8 @@ import { type Trace } from "./trace.ts";
 
 /** The rate is measured in windows that have at least this length and this many served callers. */
 const WINDOW = { ms: 500, servedCount: 8 } as const;
+/** The estimate of the rate falls only to this share in one window, so that a stall refuses nobody. */
+const RATE_DECAY = 0.8;
 /** The wait may take this share of a caller's time. The rest is for its work, and for a falling rate. */
 const WAIT_SHARE = 0.8;
 /** Rule 3 needs a wait of `SHORT_WAIT_MS`, or of this share of the arriving caller's time. */
@@ -37,27 +37,13 @@ const OVERLOAD_SCORE = { from: 2, max: 4 } as const;
 const RECOVERED_FACTOR = 2;
 /** In a closed loop, about as many callers arrive as are served. An overload has this many times more. */
 const EXCESS_FACTOR = 1.2;
-/** Rule 5. A caller that returns may join a longer queue than a new one, so that it does not starve. */
-const RETURNING_FACTOR = 1.25;
 const LOG_EVERY_MS = 10_000;
-
-/** A caller that would have to wait. */
-export interface Arrival {
-  /** The number of callers that are waiting already. */
-  readonly waitingCount: number;
-  readonly deadlineMs: number;
-  /** Whether an earlier try of the same call has come to this queue. */
-  readonly isReturning: boolean;
-  /** The limit of rule 5. Default: none. */
-  readonly waitersMax?: number | undefined;
-}
 
 /** The pace of one queue. Create it when callers begin to wait, and drop it when the queue is empty. */
 export class QueuePace {
   readonly #trace: Trace;
   #window: { readonly startMs: number; arrived: number; served: number; refused: number };
-  /** Callers per millisecond in the latest window, and the higher of that and the one before. */
-  #windowRate = Infinity;
+  /** In callers per millisecond. */
   #rate = Infinity;
   #lastWaitMs = 0;
   #overloadScore = 0;
@@ -69,42 +55,35 @@ export class QueuePace {
     this.#window = { startMs: nowMs, arrived: 0, served: 0, refused: 0 };
   }
 
-  decide(arrival: Arrival, nowMs: number): "wait" | "retry" | "refuse" {
-    const { waitingCount, deadlineMs, isReturning, waitersMax = Infinity } = arrival;
-    const isFull = waitingCount >= (isReturning ? RETURNING_FACTOR : 1) * waitersMax;
-    const isInTime =
-      isReturning || waitingCount / this.#rate <= this.#waitMsMax(deadlineMs - nowMs);
-    if (!isReturning) this.#window.arrived++;
-    if (isInTime && !isFull) return "wait";
+  /** Decides about a new caller that arrives behind `waitingCount` others. */
+  admits(waitingCount: number, nowMs: number, deadlineMs: number): boolean {
+    this.#window.arrived++;
+    if (waitingCount / this.#rate <= this.#waitMsMax(deadlineMs - nowMs)) return true;
     this.#window.refused++;
-    if (isInTime && !this.#isOverloaded) return "retry";
     if (nowMs - this.#loggedMs >= LOG_EVERY_MS) this.#log(waitingCount, nowMs);
-    return "refuse";
-  }
-
-  get #isOverloaded(): boolean {
-    return this.#overloadScore >= OVERLOAD_SCORE.from;
+    return false;
   }
 
   #waitMsMax(leftMs: number): number {
     if (leftMs === Infinity) return Infinity;
     const waitMs = Math.max(0, WAIT_SHARE * leftMs);
-    if (this.#isOverloaded) return Math.min(waitMs, SHORT_WAIT_MS);
+    if (this.#overloadScore >= OVERLOAD_SCORE.from) return Math.min(waitMs, SHORT_WAIT_MS);
     return this.#lastWaitMs >= Math.min(SHORT_WAIT_MS, WAITED_SHARE * leftMs) ? waitMs : Infinity;
   }
 
   /** Call it when a caller that has waited since `sinceMs` gets its turn. */
   noteServed(sinceMs: number, nowMs: number): void {
     this.#lastWaitMs = nowMs - sinceMs;
-    const { startMs, arrived, refused } = this.#window;
     const served = ++this.#window.served;
+    const { startMs, arrived, refused } = this.#window;
     if (served < WINDOW.servedCount || nowMs - startMs < WINDOW.ms) return;
-    const windowRate = served / (nowMs - startMs);
-    this.#rate = Math.max(windowRate, this.#windowRate);
-    this.#windowRate = windowRate;
+    const previousRate = this.#rate;
+    const leastRate = previousRate === Infinity ? 0 : RATE_DECAY * previousRate;
+    this.#rate = Math.max(served / (nowMs - startMs), leastRate);
     this.#window = { startMs: nowMs, arrived: 0, served: 0, refused: 0 };
+    // Refusals take time too, so the rate of a window that has some would be too low here.
+    if (this.#overloadScore === 0) this.#rateBeforeOverload = previousRate;
     if (this.#rate > RECOVERED_FACTOR * this.#rateBeforeOverload) this.#overloadScore = 0;
-    if (this.#overloadScore === 0) this.#rateBeforeOverload = this.#rate;
     const score = this.#overloadScore + (refused > 0 && arrived > EXCESS_FACTOR * served ? 1 : -1);
     this.#overloadScore = Math.max(0, Math.min(score, OVERLOAD_SCORE.max));
   }

@@ -7,7 +7,7 @@ const TIMEOUT_MS = 10_000;
 class ModelQueue {
   readonly lines: string[] = [];
   readonly waitsMs: number[] = [];
-  readonly counts = { wait: 0, retry: 0, refuse: 0 };
+  refusedCount = 0;
   readonly #pace = new QueuePace(
     { isEnabled: () => true, event: (_level, _component, message) => this.lines.push(message) },
     0,
@@ -19,23 +19,19 @@ class ModelQueue {
     return this.#arrivals.length - this.waitsMs.length;
   }
 
-  arrive(caller: { timeoutMs?: number; isReturning?: boolean; waitersMax?: number } = {}) {
-    const { timeoutMs = TIMEOUT_MS, isReturning = false, waitersMax } = caller;
-    const deadlineMs = this.#nowMs + timeoutMs;
-    const arrival = { waitingCount: this.length, deadlineMs, isReturning, waitersMax };
-    const decision = this.#pace.decide(arrival, this.#nowMs);
-    this.counts[decision]++;
-    if (decision === "wait") this.#arrivals.push(this.#nowMs);
-    return decision;
+  arrive(timeoutMs = TIMEOUT_MS) {
+    const isAdmitted = this.#pace.admits(this.length, this.#nowMs, this.#nowMs + timeoutMs);
+    if (isAdmitted) this.#arrivals.push(this.#nowMs);
+    else this.refusedCount++;
+    return isAdmitted;
   }
 
-  /** @param arrivingPerS And `servedPerS`: divisors or multiples of 1000. */
-  run(durationMs: number, arrivingPerS: number, servedPerS: number, caller = {}) {
+  run(durationMs: number, arrivingPerS: number, servedPerS: number) {
     const due = (perS: number) =>
       Math.floor((this.#nowMs * perS) / 1000) - Math.floor(((this.#nowMs - 1) * perS) / 1000);
     for (let step = 0; step < durationMs; step++) {
       this.#nowMs++;
-      for (let left = due(arrivingPerS); left > 0; left--) this.arrive(caller);
+      for (let left = due(arrivingPerS); left > 0; left--) this.arrive();
       for (let left = due(servedPerS); left > 0 && this.length > 0; left--) {
         const sinceMs = this.#arrivals[this.waitsMs.length]!;
         this.#pace.noteServed(sinceMs, this.#nowMs);
@@ -49,7 +45,7 @@ class ModelQueue {
 test("a load above the rate is not refused while its backlog fits the deadlines", () => {
   const queue = new ModelQueue().run(3900, 300, 100).run(8000, 0, 100);
 
-  expect(queue.counts).toEqual({ wait: 1170, retry: 0, refuse: 0 });
+  expect(queue.waitsMs).toHaveLength(1170);
   expect(queue.lines).toEqual([]);
 });
 
@@ -63,61 +59,46 @@ test("under overload every admitted caller is served in time, and the queue beco
   expect(queue.lines).toEqual([expect.stringMatching(/^overload: /), queue.lines[0]]);
 });
 
-test("an overloaded queue admits a caller without a deadline, and one that returns", () => {
+test("an overloaded queue admits only a caller without a deadline", () => {
   const queue = new ModelQueue().run(6000, 300, 100);
 
-  expect(queue.arrive({ timeoutMs: 1e9 })).toBe("refuse");
-  expect(queue.arrive({ timeoutMs: Infinity })).toBe("wait");
-  expect(queue.arrive({ isReturning: true })).toBe("wait");
+  expect(queue.arrive(1e9)).toBe(false);
+  expect(queue.arrive(Infinity)).toBe(true);
 });
 
 test("one burst that exceeds the deadlines does not shorten the wait of later callers", () => {
   const queue = new ModelQueue().run(2000, 200, 100).run(100, 10_000, 100).run(500, 0, 100);
 
-  expect(queue.counts.refuse).toBeGreaterThan(0);
-  expect(queue.arrive()).toBe("wait");
+  expect(queue.refusedCount).toBeGreaterThan(0);
+  expect(queue.arrive()).toBe(true);
 });
 
 test("after the load has fallen, a burst may wait for long again", () => {
   const queue = new ModelQueue().run(20_000, 300, 100).run(2000, 80, 100);
-  const refusedCount = queue.counts.refuse;
+  const refusedCount = queue.refusedCount;
 
   queue.run(100, 5000, 100);
 
-  expect(queue.counts.refuse).toBe(refusedCount);
+  expect(queue.refusedCount).toBe(refusedCount);
 });
 
 test("an overload ends when the rate has recovered from a slowdown", () => {
   const queue = new ModelQueue().run(20_000, 300, 100).run(1500, 1000, 500);
-  const refusedCount = queue.counts.refuse;
+  const refusedCount = queue.refusedCount;
 
   queue.run(2000, 1000, 500);
 
-  expect(queue.counts.refuse).toBe(refusedCount);
+  expect(queue.refusedCount).toBe(refusedCount);
 });
 
 test("a burst is not judged by the rate of a few slow callers that never waited for long", () => {
   const queue = new ModelQueue().run(5000, 21, 20).run(10, 100_000, 20);
 
-  expect(queue.counts.refuse).toBe(0);
+  expect(queue.refusedCount).toBe(0);
 });
 
 test("a window with a stall does not lower the estimate of the rate", () => {
   const queue = new ModelQueue().run(2000, 300, 100).run(3000, 0, 0).run(10, 0, 100);
 
-  expect(queue.arrive()).toBe("wait");
-});
-
-test("a caller with waitersMax is told to retry at a full queue, unless it is overloaded", () => {
-  const caller = { waitersMax: 20 };
-  const queue = new ModelQueue().run(100, 1000, 0, caller);
-
-  expect(queue.counts).toEqual({ wait: 20, retry: 80, refuse: 0 });
-  const returning = Array.from({ length: 6 }, () => queue.arrive({ ...caller, isReturning: true }));
-  expect(returning).toEqual(["wait", "wait", "wait", "wait", "wait", "retry"]);
-
-  queue.run(3000, 100, 100, caller).run(10, 1000, 0, caller);
-  expect(queue.counts.refuse).toBe(0);
-  queue.run(1500, 300, 100, caller).run(10, 1000, 0, caller);
-  expect(queue.arrive(caller)).toBe("refuse");
+  expect(queue.arrive()).toBe(true);
 });

@@ -36,11 +36,8 @@ import { TransactionDependencies } from "./transaction-parts.ts";
 const OWNER_OPEN_MAX = 1000;
 /** Sessions that are remembered, each in some 500 bytes. */
 const SESSIONS_MAX = 10_000;
-/**
- * MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. But each waiting
- * command holds one of the driver's connections, 100 by default, and the transaction that it waits for needs one too.
- */
-const WAITS = { lockTimeoutMs: 500, waitMsMax: 500, waitersMax: 64 } as const;
+/** MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. */
+const WAITS = { lockTimeoutMs: 500, waitMsMax: 500 } as const;
 
 /** The database to which these commands are sent need not be one of the transaction. */
 const NAME_NO_DATA: ReadonlySet<string> = new Set(["bulkWrite", "getMore", "killCursors"]);
@@ -141,7 +138,8 @@ export class Transactions {
     // A driver does not say that it retries, but it does so in the same session.
     const retryOf = this.#latest.get(name)?.abortedId;
     const lifetimeMs = this.#parameters.transactionLifetimeMs;
-    const options = { ...this.#options, timeoutMs: lifetimeMs };
+    const connectionPool = `${command.owner} ${command.caller.remote?.host}`;
+    const options = { ...this.#options, timeoutMs: lifetimeMs, connectionPool };
     const transaction = new Transaction(this.#clock, {
       lifetimeMs,
       owner: command.owner,

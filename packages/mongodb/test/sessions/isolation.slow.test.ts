@@ -178,3 +178,20 @@ test.each(["snapshot", "serializable"] as const)(
     expect(await posts.findOne()).toEqual({ _id: 0, category: "old", likes: likes.length });
   },
 );
+
+test("more transactions on one document than the driver has connections all commit", async () => {
+  await using world = await startGateway({});
+  const client = await world.connect();
+  const posts = client.db("blog").collection<Post>("posts");
+  await posts.insertOne({ _id: 0, category: "news", likes: 0 });
+  const like = async (session: ClientSession) => {
+    const { likes } = (await posts.findOne({ _id: 0 }, { session }))!;
+    await posts.updateOne({ _id: 0 }, { $set: { likes: likes! + 1 } }, { session });
+  };
+
+  await Promise.all(
+    Array.from({ length: 200 }, () => client.withSession((each) => each.withTransaction(like))),
+  );
+
+  expect(await posts.findOne({ _id: 0 })).toMatchObject({ likes: 200 });
+});

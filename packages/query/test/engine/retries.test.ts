@@ -186,3 +186,23 @@ test("a write outside of the transaction that the body does not await follows th
     await outside;
     expect(await db.kv.get("z")).toBe(2);
   }));
+
+test("a transaction fails instead of waiting while 64 others of its connection pool wait", () =>
+  withDatabase(newStorage(), async (db, { environment: { clock } }) => {
+    const lockIn = async (connectionPool: string) => {
+      const tx = await db.executor.begin({ connectionPool } as never);
+      await tx.execute({ type: "getForUpdate", key: "hot" }, {});
+      await tx.execute({ type: "rollback" }, {});
+    };
+    const holder = await db.begin();
+    await holder.put("hot", 0);
+    const calls = Promise.allSettled([...Array<string>(65).fill("a"), "b"].map(lockIn));
+    await sleep(clock, 10);
+
+    await holder.commit();
+
+    const failed = (await calls).flatMap((each, at) => (each.status === "rejected" ? [at] : []));
+    expect(failed).toEqual([64]);
+    expect((await calls)[64]).toMatchObject({ reason: { code: "TXN_LOCK_TIMEOUT" } });
+    await Promise.all([lockIn("a"), lockIn("a")]);
+  }));

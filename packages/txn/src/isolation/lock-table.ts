@@ -15,6 +15,7 @@ import { type DeadlockStep, deadlockError, lockTimeoutError, tooManyWaits } from
 import { SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 import { type CallSite, type LockParty, type LockWait } from "./lock-wait.ts";
+import { PoolWaits } from "./pool-waits.ts";
 import { Lock, type Wait, WaitSearch } from "./wait-graph.ts";
 import { type LockKeySet, deadlineOf } from "../store/commit-log.ts";
 
@@ -49,8 +50,8 @@ export interface LockOwner extends LockParty {
   readonly deadlineMs?: number | undefined;
   /** Present if it repeats a failed attempt. */
   readonly attempts?: object | undefined;
-  /** See `TransactionOptions.waitersMax`. */
-  readonly waitersMax?: number | undefined;
+  /** See `TransactionOptions.connectionPool`. It must not change. */
+  readonly connectionPool?: string | undefined;
   /** The table's own: the entries that it holds, or held before one that follows it; `undefined`: none. */
   heldKeys?: string[] | undefined;
   /** Whether its locks come free whatever others do, once it has those that it waits for. */
@@ -140,6 +141,7 @@ interface LockSet {
  * nobody waits.
  */
 export class LockTable {
+  readonly poolWaits: PoolWaits = new PoolWaits();
   readonly #options: LockTableOptions;
   readonly #describeKey: (key: string) => string;
   /** By key: who holds it, or a lock with a queue once somebody has waited. */
@@ -550,6 +552,7 @@ export class LockTable {
       };
       kill?.addEventListener("abort", onKill);
       lock.queue.push(wait);
+      this.poolWaits.add(owner.connectionPool, 1);
       if (request.isAtOnce !== true) this.#stepwiseWaits.set(wait, true);
       const waits = this.#waits.get(owner);
       if (waits === undefined) this.#waits.set(owner, new Set([wait]));
@@ -561,20 +564,20 @@ export class LockTable {
     return waiting;
   }
 
-  /** Rule 8. */
+  /** Rule 8, and the limit of `PoolWaits`. A retry was admitted with its first attempt. */
   #refusalAt(lock: Lock, owner: LockOwner, nowMs: number): KvsError | undefined {
+    const { id: transaction, attempts, connectionPool } = owner;
+    if (this.poolWaits.isFull(connectionPool, attempts !== undefined)) {
+      const key = this.#describeKey(lock.key);
+      return lockTimeoutError({ transaction, key, holder: lock.holder.id, timeoutMs: 0 });
+    }
     const waitingCount = lock.queue.length;
-    if (lock.pace === undefined && waitingCount < PACED_WAITS_MIN) return undefined;
+    if (attempts !== undefined || (lock.pace === undefined && waitingCount < PACED_WAITS_MIN))
+      return undefined;
     lock.pace ??= new QueuePace(this.#options.trace ?? noTrace, nowMs);
-    const { isAutocommit, requester, attempts, waitersMax } = owner;
-    const deadlineMs =
-      isAutocommit === true ? deadlineOf(requester) : (owner.deadlineMs ?? Infinity);
-    const arrival = { waitingCount, deadlineMs, isReturning: attempts !== undefined, waitersMax };
-    const decision = lock.pace.decide(arrival, nowMs);
-    if (decision === "wait") return undefined;
-    const key = this.#describeKey(lock.key);
-    if (decision === "refuse") return crowdError(waitingCount, key);
-    return lockTimeoutError({ transaction: owner.id, key, holder: lock.holder.id, timeoutMs: 0 });
+    const deadlineMs = owner.isAutocommit === true ? deadlineOf(owner.requester) : owner.deadlineMs;
+    if (lock.pace.admits(waitingCount, nowMs, deadlineMs ?? Infinity)) return undefined;
+    return crowdError(waitingCount, this.#describeKey(lock.key));
   }
 
   /** Whether anybody may wait for one who has just begun to wait, at the end of a queue. */
@@ -770,6 +773,7 @@ export class LockTable {
     this.#searched = undefined;
     if (waits.size === 0) this.#waits.delete(wait.owner);
     wait.slot.release();
+    this.poolWaits.add(wait.owner.connectionPool, -1);
     if (queue.length > 0) return;
     wait.lock.pace = undefined;
     if (wait.lock.isGuarded) this.#dropGuarded(wait.lock);

@@ -38,11 +38,11 @@ export interface TransactionOptions {
    */
   readonly lockTimeoutMs?: number;
   /**
-   * Makes the transaction fail instead of waiting for a key for which about this many others already
-   * wait. Use it if a waiting call holds something that the others need, such as a connection of a
-   * pool. Values below 16 count as 16. Default: no limit.
+   * Names a pool of connections, of which each waiting call of the transaction holds one. If 64
+   * transactions of the pool are waiting, this one fails instead, and can be retried. So the
+   * transactions that they wait for still get a connection. Default: none.
    */
-  readonly waitersMax?: number | undefined;
+  readonly connectionPool?: string | undefined;
   /**
    * Tells the query layer not to lock a row for a write that changes nothing, so that such a write
    * cannot conflict. It is meant for `snapshot` isolation, and applies after the transaction's
@@ -87,7 +87,7 @@ export function resolveTransactionOptions(
   const given: TransactionOptions = typeof options === "string" ? { isolation: options } : options;
   const { isolation = "serializable", mode = "pessimistic", readOnly = false } = given;
   const { timeoutMs = TIMEOUT_MS_DEFAULT, lockTimeoutMs = LOCK_TIMEOUT_MS_DEFAULT } = given;
-  const { locksOnlyChanges = false, waitersMax, database, shareOwner, writeBytesMax } = given;
+  const { locksOnlyChanges = false, connectionPool, database, shareOwner, writeBytesMax } = given;
   requireOneOf("isolation", isolation, ISOLATIONS);
   requireOneOf("mode", mode, MODES);
   return {
@@ -97,7 +97,7 @@ export function resolveTransactionOptions(
     readOnly,
     timeoutMs,
     lockTimeoutMs,
-    waitersMax,
+    connectionPool,
     locksOnlyChanges,
     database,
     shareOwner,

@@ -245,18 +245,17 @@ export class Retries {
 
   /** Rules 5 and 6, for a reservation that has to wait. */
   #joinLine(reservation: Reservation, { contended, hasQueued }: Attempts, waitMs: number): void {
-    const { clock, trace } = this.#deps;
+    const { clock, trace, locks } = this.#deps;
     const { transaction, blocker, sinceMs } = reservation;
     const line = (reservation.line = blocker!.line ??= { waitingCount: 0, pace: undefined });
     const waitingCount = line.waitingCount++;
     const describe = (): string =>
       this.#deps.describeKey(contended.points[0] ?? contended.ranges[0]!.from);
     line.pace ??= new QueuePace(trace, sinceMs);
-    const { id, waitersMax } = transaction;
-    const deadlineMs = deadlineOf(transaction);
-    const arrival = { waitingCount, deadlineMs, isReturning: hasQueued, waitersMax };
-    const decision = line.pace.decide(arrival, sinceMs);
-    if (decision === "refuse") {
+    const { id, connectionPool } = transaction;
+    const isFull = locks.poolWaits.isFull(connectionPool, hasQueued);
+    locks.poolWaits.add(connectionPool, 1);
+    if (!hasQueued && !line.pace.admits(waitingCount, sinceMs, deadlineOf(transaction))) {
       void transaction.rollback();
       throw crowdError(waitingCount, describe());
     }
@@ -264,7 +263,7 @@ export class Retries {
       const message = `transaction ${id} is still waiting for its turn at ${describe()}; retry the transaction`;
       transaction.abort(transactionError("TXN_CONFLICT", message, { transaction: id }));
     };
-    if (decision === "retry") stopWaiting();
+    if (isFull) stopWaiting();
     else reservation.timer = clock.schedule(waitMs, stopWaiting);
   }
 
@@ -286,11 +285,13 @@ export class Retries {
     this.#endWait(reservation, index);
   }
 
-  #endWait({ line, timer, admit }: Reservation, index: number): void {
+  #endWait({ transaction, line, timer, admit }: Reservation, index: number): void {
     this.#waiting.removeAt(index);
-    if (line !== undefined && --line.waitingCount === 0) line.pace = undefined;
     timer?.cancel();
     admit();
+    if (line === undefined) return;
+    this.#deps.locks.poolWaits.add(transaction.connectionPool, -1);
+    if (--line.waitingCount === 0) line.pace = undefined;
   }
 
   /** Gives up the turn of a transaction, or its wait for one. */

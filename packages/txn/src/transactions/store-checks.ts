@@ -201,7 +201,7 @@ const transactionOptions = optionsOf(
     readOnly: aBoolean,
     timeoutMs: numberFrom(0),
     lockTimeoutMs: numberFrom(0),
-    waitersMax: integerFrom(1),
+    connectionPool: aString,
     locksOnlyChanges: aBoolean,
     retryOf: aString,
     id: aString,

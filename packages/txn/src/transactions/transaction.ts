@@ -203,8 +203,8 @@ export class Transaction extends ManyFields implements LinkedOwner, AsyncDisposa
   }
 
   /** Internal to KVS. */
-  get waitersMax(): number | undefined {
-    return this.options.waitersMax;
+  get connectionPool(): string | undefined {
+    return this.options.connectionPool;
   }
 
   get isOpen(): boolean {

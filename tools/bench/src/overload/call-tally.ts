@@ -116,6 +116,7 @@ const DRIVER_OUTCOMES: ReadonlyMap<string, string> = new Map([
   ["NotWritablePrimary", "none"],
   ["PoolClearedError", "none"],
   ["TemporarilyUnavailable", "none"],
+  ["TooManyLogicalSessions", "none"],
   ["WriteConflict", "none"],
   ["InterruptedDueToReplStateChange", "unknown"],
   ["MaxTimeMSExpired", "unknown"],
