@@ -1,3 +1,4 @@
+import { FreshSet } from "./fresh-set.ts";
 import { KvsError } from "./kvs-error.ts";
 
 /**
@@ -30,7 +31,8 @@ export class CancelSource {
 }
 
 class OwnSignal implements CancelSignal {
-  readonly #listeners = new Set<() => void>();
+  /** Made for the first listener. The signal of a connection gets one for each request. */
+  #listeners: FreshSet<() => void> | undefined = undefined;
   aborted = false;
   #reason: unknown = undefined;
 
@@ -41,19 +43,19 @@ class OwnSignal implements CancelSignal {
   }
 
   addEventListener(_type: "abort", listener: () => void): void {
-    if (!this.aborted) this.#listeners.add(listener);
+    if (!this.aborted) (this.#listeners ??= new FreshSet()).add(listener);
   }
 
   removeEventListener(_type: "abort", listener: () => void): void {
-    this.#listeners.delete(listener);
+    this.#listeners?.delete(listener);
   }
 
   cancel(reason: unknown): void {
     if (this.aborted) return;
     this.aborted = true;
     this.#reason = reason;
-    const listeners = [...this.#listeners];
-    this.#listeners.clear();
+    const listeners = [...(this.#listeners ?? [])];
+    this.#listeners = undefined;
     for (const listener of listeners) listener();
   }
 }

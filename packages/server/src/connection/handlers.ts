@@ -167,7 +167,8 @@ const handleBegin: Handler = ({ deps, gate, transactions, responder }, request, 
   const { claims, serial } = request.header;
   // A retry may wait for its turn, and its response must arrive before the request times out.
   const waitMsMax = (request.context.deadlineMs! - gate.nowMs) / 2;
-  const options = { ...given, waitMsMax, ...(claims !== undefined && { claims }) };
+  const timed = given.retryOf === undefined ? given : { ...given, waitMsMax };
+  const options = claims === undefined ? timed : { ...timed, claims };
   const begun =
     serial === undefined
       ? transactions.begin(deps.executor, options)

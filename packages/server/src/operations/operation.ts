@@ -49,7 +49,8 @@ export class Operation implements CancelSignal, GatewayOperation {
   readonly #listed: Pick<Set<Operation>, "delete">;
   /** Made for the first listener. Most operations have none. */
   #source: CancelSource | undefined = undefined;
-  #stopWatchingCaller: (() => void) | undefined = undefined;
+  #callerGone: CancelSignal | undefined = undefined;
+  #onCallerGone: (() => void) | undefined = undefined;
 
   constructor(id: number, facts: OperationFacts, listed: Pick<Set<Operation>, "delete">) {
     this.id = id;
@@ -98,11 +99,12 @@ export class Operation implements CancelSignal, GatewayOperation {
     };
     if (callerGone.aborted) return stop();
     callerGone.addEventListener("abort", stop);
-    this.#stopWatchingCaller = () => callerGone.removeEventListener("abort", stop);
+    this.#callerGone = callerGone;
+    this.#onCallerGone = stop;
   }
 
   end(): void {
-    this.#stopWatchingCaller?.();
+    this.#callerGone?.removeEventListener("abort", this.#onCallerGone!);
     this.subject = undefined;
     this.#listed.delete(this);
   }
