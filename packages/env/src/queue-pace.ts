@@ -34,7 +34,7 @@ const OVERLOAD_SCORE = { from: 2, max: 4 } as const;
  * An overload also ends when the rate has grown by this factor. Its cause was a slowdown then, and
  * refused callers that return at once would otherwise prolong it forever.
  */
-const RECOVERED_FACTOR = 2;
+const RECOVERED_FACTOR = 3;
 /** In a closed loop, about as many callers arrive as are served. An overload has this many times more. */
 const EXCESS_FACTOR = 1.2;
 const LOG_EVERY_MS = 10_000;

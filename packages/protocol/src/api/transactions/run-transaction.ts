@@ -23,6 +23,8 @@ export const DEADLINE_MS_DEFAULT = 30_000;
 const RETRY = { firstMs: 2, maxMs: 500 };
 /** Other callers free slots without notice, so the first call that waits for one asks this often. */
 const SLOT_POLL_MS = 50;
+/** No store has more open transactions. */
+const SLOTS_MAX = 10_000;
 
 /** What `runTransaction` needs of a transaction. */
 interface Attempt extends Pick<Transaction, "id" | "rollback"> {
@@ -75,6 +77,8 @@ export async function runTransaction<R, T extends Attempt = Transaction>(
   }
   const { clock, slots = newSlotQueue(clock) } = runner;
   const { deadlineMs = DEADLINE_MS_DEFAULT, ...retries } = checkRetryOptions(options);
+  // A larger burst would only flood the connection with begins that are refused.
+  if (slots.runningCount === SLOTS_MAX) slots.limitTo(SLOTS_MAX);
   const ticket = slots.arrive(clock.monotonicMs() + deadlineMs);
   try {
     return await repeat({ ...runner, slots }, body, retries, ticket);
