@@ -14,6 +14,9 @@ const SHARED_TURN_MS = 0.25;
 /** The most consecutive turns that long work yields to short work. */
 const LEFT_OUT_MAX = 3;
 
+/** How long the tasks of one owner resume before those of the next. */
+const OWNER_MS = 2;
+
 /** Rule 7 of `TurnBudget`: one for the work that makes commits, and one for applying them. */
 const EXTRA_BUDGETS = 2;
 
@@ -31,7 +34,8 @@ const CALLBACKS_MAX = 128;
  * 3. After three skipped turns, resumed work gets a whole budget however long the turn has lasted,
  *    so no task starves. Tasks resume in round-robin order.
  * 4. Owners resume in round-robin order, and the tasks of one owner share that owner's turns. So a
- *    hundred scans of one tenant get as much time as one scan of another. A task belongs to the
+ *    hundred scans of one tenant get as much time as one scan of another. Unless `isShared` is set, an
+ *    owner resumes tasks for `OWNER_MS`, or its short tasks would each wait for a slice. A task belongs to the
  *    owner that was set last in its turn, and keeps that owner while it waits here. After waiting
  *    for anything else, such as a page, it may have no owner or the wrong one, which affects only
  *    fairness.
@@ -67,6 +71,10 @@ export class TurnBudget extends ManyFields {
   #waitingCount = 0;
   /** The owner of the task that resumed last, until that task waits again or the turn ends. */
   #resumedOwner: object | undefined;
+  /** The owner whose tasks are resuming, until the end of this turn at the latest. */
+  #served:
+    | { readonly queues: Queues; readonly owner: QueueName; readonly untilMs: number }
+    | undefined;
   /** Whether a task resumed in this turn. */
   #hasGoneOn = false;
   /** Whether the rest of this turn is the budget of rule 3. */
@@ -109,6 +117,7 @@ export class TurnBudget extends ManyFields {
         this.#startMs = undefined;
         this.owner = undefined;
         this.#resumedOwner = undefined;
+        this.#served = undefined;
         this.#hasGoneOn = false;
         this.#isForResumed = false;
         this.#extraBudgets = this.#beginning.size > 0 ? EXTRA_BUDGETS : 0;
@@ -205,7 +214,7 @@ export class TurnBudget extends ManyFields {
   }
 
   #nextToBegin(): (() => void) | undefined {
-    const next = takeNext(this.#beginning);
+    const next = this.#take(this.#beginning);
     if (next !== undefined) this.#isShort = true;
     return next;
   }
@@ -221,7 +230,23 @@ export class TurnBudget extends ManyFields {
       this.#isForResumed = true;
       this.#extraBudgets = 0;
     }
-    return takeNext(this.#goingOn);
+    return this.#take(this.#goingOn);
+  }
+
+  /** Rule 4. */
+  #take(queues: Queues): (() => void) | undefined {
+    const nowMs = this.#clock.monotonicMs();
+    const served = this.#served;
+    if (served?.queues === queues && nowMs < served.untilMs && !this.isShared) {
+      const tasks = queues.get(served.owner);
+      if (Array.isArray(tasks)) {
+        if (tasks.length === 1) queues.delete(served.owner);
+        return tasks.shift();
+      }
+    }
+    const [owner] = queues.keys();
+    if (queues.size > 0) this.#served = { queues, owner, untilMs: nowMs + OWNER_MS };
+    return takeNext(queues);
   }
 
   /** Whether long work yields this turn to short work. */
@@ -246,9 +271,10 @@ type Tasks = (() => void)[];
  * The tasks of each owner, and under the name of a group the queues of its subjects, in the order
  * of their turns. No entry is empty.
  */
-type Queues = Map<object | string | undefined, Tasks | Queues>;
+type Queues = Map<QueueName, Tasks | Queues>;
+type QueueName = object | string | undefined;
 
-function tasksOf(queues: Queues, owner: object | string | undefined): Tasks {
+function tasksOf(queues: Queues, owner: QueueName): Tasks {
   let tasks = queues.get(owner) as Tasks | undefined;
   if (tasks === undefined) queues.set(owner, (tasks = []));
   return tasks;

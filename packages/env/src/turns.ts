@@ -11,6 +11,8 @@ export interface Turns {
    * the current turn still has time.
    */
   wait(): Promise<void> | undefined;
+  /** Throws what `wait` would throw, without waiting. Absent if `wait` never throws. */
+  requireRunning?(): void;
   /**
    * The switch of the shortcut `short-document`. If absent, the shortcut is on. While it is off,
    * every document takes the code path for large documents. An object that wraps another `Turns`

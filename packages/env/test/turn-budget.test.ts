@@ -162,6 +162,25 @@ test("resumed work gets a whole slice in every fourth turn while new work fills 
   await Promise.all([all, endTurns(clock, 100)]);
 });
 
+test("the many short tasks of one owner do not wait for a turn each beside another's long work", async () => {
+  const clock = new ManualClock();
+  const budget = TurnBudget.of(clock);
+  const long = work(clock, "long", []);
+  await endTurns(clock, 0);
+  let doneCount = 0;
+  const owner = {};
+  const short = Array.from({ length: 20 }, async () => {
+    budget.owner = owner;
+    await budget.wait();
+    doneCount++;
+  });
+
+  await endTurns(clock, 2);
+
+  expect(doneCount).toBe(20);
+  await Promise.all([long, ...short, endTurns(clock, 5)]);
+});
+
 test("what others wait for is done before the next slice of long work, once, and in its order", async () => {
   const clock = new ManualClock();
   const done: string[] = [];
@@ -294,6 +313,7 @@ test("a thousand waiting tasks cost a turn no thousand callbacks, and all resume
 test("the new work of different owners takes turns, also with work that names none", async () => {
   const clock = new ManualClock();
   const budget = new TurnBudget(clock, 5);
+  budget.isShared = true;
   const [loud, quiet] = [{ name: "loud" }, { name: "quiet" }];
   const begun: unknown[] = [];
   budget.isSpent();

@@ -188,6 +188,11 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#source.turns.wait();
   }
 
+  requireRunning(): void {
+    this.#check();
+    this.#source.turns.requireRunning?.();
+  }
+
   #check(): void {
     if (this.#isCanceled) throw canceled();
     throwIfCanceled(this.#source.kill);

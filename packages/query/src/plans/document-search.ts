@@ -287,7 +287,7 @@ export class DocumentSearch extends ManyFields implements ObservedQuery {
   /** Whether the next pause fails. That covers the cancellation and time limit of an enclosing pipeline too. */
   isStopped(): boolean {
     try {
-      void this.#deps.turns.wait();
+      this.#deps.turns.requireRunning?.();
       return false;
     } catch (error) {
       if (!isKvsError(error)) throw error;

@@ -222,8 +222,12 @@ export class PipelineRun extends ManyFields implements Turns {
 
   /** Lets others have their turn. @throws {KvsError} `CANCELED`, `QUERY_TIME_LIMIT`. */
   wait(): Promise<void> | undefined {
-    this.#whileOpen(this.meter).check(this.maxTimeMS);
+    this.requireRunning();
     return this.#documents.rows.budget.wait();
+  }
+
+  requireRunning(): void {
+    this.#whileOpen(this.meter).check(this.maxTimeMS);
   }
 
   /**
