@@ -109,7 +109,8 @@ export function throwIfCanceled(signal: CancelSignal | undefined): void {
  * Returns a promise that settles like `promise`, but rejects as soon as the signal is cancelled.
  * The underlying work continues.
  */
-export function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
+export function orCanceled<T>(promise: Promise<T>, signal: CancelSignal | undefined): Promise<T> {
+  if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason ?? canceled());
     if (signal.aborted) abort();

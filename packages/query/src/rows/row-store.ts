@@ -12,6 +12,7 @@ import {
   type TimeZones,
   type Trace,
   TurnBudget,
+  orCanceled,
   type ValueSource,
   noTrace,
 } from "@kvs/env/internal";
@@ -318,7 +319,9 @@ export class RowStore extends ManyFields implements StoreAccess {
       () => {
         if (this.#tryOverdraw(keys.length)) return evaluate();
         const hasTime = this.budget.begin(owner);
-        return hasTime === undefined ? evaluate() : hasTime.then(evaluate);
+        return hasTime === undefined
+          ? evaluate()
+          : orCanceled(hasTime, origin?.kill).then(evaluate);
       },
       number,
       call,

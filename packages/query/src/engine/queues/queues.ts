@@ -5,6 +5,7 @@ import {
   type TimeZones,
   type Timer,
   ignoreFailure,
+  orCanceled,
   randomId,
   scheduleUpkeep,
   throwIfCanceled,
@@ -85,7 +86,10 @@ export class Queues {
       if (byId.has(key)) continue;
       const addition = additionOf(key, job, nowMs, rows.timeZones);
       byId.set(key, addition);
-      await (checkDocumentSoon(addition.encode(undefined)!, rows.budget) ?? rows.budget.wait());
+      const pause =
+        checkDocumentSoon(addition.encode(undefined)!, rows.budget) ?? rows.budget.wait();
+      // A request that times out among thousands must still respond before its caller gives up.
+      await (pause && orCanceled(pause, context.kill));
     }
     const additions = [...byId.values()];
     return whileMoved(async () => {
