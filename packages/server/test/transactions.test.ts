@@ -226,7 +226,7 @@ test("a connection has a bounded number of transactions; those that ended make r
       await begin(another);
       await sleep(3000);
       const late = await begin(client);
-      expect(codeOf(await put(client, first, "a", 1))).toBe("TXN_ENDED");
+      expect(codeOf(await put(client, first, "a", 1))).toBe("TXN_TIMEOUT");
       await client.fields(ROLLBACK, late);
       await begin(client);
     },

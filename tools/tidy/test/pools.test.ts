@@ -326,6 +326,7 @@ const NO_POOL: Readonly<Record<Place, string>> = {
   "server/src/login/password-check.ts WAITING_MAX REMEMBERED_MAX":
     "before the login there is no owner",
   "server/src/operations/operation-requests.ts CONNECTIONS_MAX": "of one answer",
+  "txn/src/isolation/pool-waits.ts WAITS_MAX": "of one account's connections from one host",
   "txn/src/trees/scan.ts TURN_WAITS_MAX": "of one step of a scan",
 };
 

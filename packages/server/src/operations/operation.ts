@@ -1,4 +1,4 @@
-import { type CancelSignal, CancelSource, type KvsError } from "@kvs/env";
+import { type CancelSignal, CancelSource, type KvsError, ManyFields } from "@kvs/env/internal";
 import {
   type DataRequest,
   type GatewayCommand,
@@ -29,7 +29,7 @@ export interface OperationFacts {
 }
 
 /** A request, cursor, transaction or index build. It is its own signal, which `kill` sets. */
-export class Operation implements CancelSignal, GatewayOperation {
+export class Operation extends ManyFields implements CancelSignal, GatewayOperation {
   readonly id: number;
   readonly type: OperationFacts["type"];
   readonly asker: Asker;
@@ -53,6 +53,7 @@ export class Operation implements CancelSignal, GatewayOperation {
   #onCallerGone: (() => void) | undefined = undefined;
 
   constructor(id: number, facts: OperationFacts, listed: Pick<Set<Operation>, "delete">) {
+    super();
     this.id = id;
     this.type = facts.type;
     this.asker = facts.asker;

@@ -49,6 +49,7 @@ test.for([
       limits: { connectionRequestsMax: 1, connectionBytesMax: 1 },
       hooks: { buggify: () => false },
       clock: { monotonicMs: () => 0 },
+      budget: {},
       outbox: { abort() {}, isBeyondShare: () => false, writer: () => new FrameWriter() },
       metrics: { error: (each: string) => codes.push(each) },
       isClosing: () => false,
