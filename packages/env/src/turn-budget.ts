@@ -34,11 +34,11 @@ const CALLBACKS_MAX = 128;
  * 3. After three skipped turns, resumed work gets a whole budget however long the turn has lasted,
  *    so no task starves. Tasks resume in round-robin order.
  * 4. Owners resume in round-robin order, and the tasks of one owner share that owner's turns. So a
- *    hundred scans of one tenant get as much time as one scan of another. Unless `isShared` is set, an
- *    owner resumes tasks for `OWNER_MS`, or its short tasks would each wait for a slice. A task belongs to the
- *    owner that was set last in its turn, and keeps that owner while it waits here. After waiting
- *    for anything else, such as a page, it may have no owner or the wrong one, which affects only
- *    fairness.
+ *    hundred scans of one tenant get as much time as one scan of another. Unless `isShared` is set,
+ *    an owner resumes tasks for `OWNER_MS`, or each of its short tasks would wait for a slice. A task
+ *    belongs to the owner that was set last in its turn, and keeps that owner while it waits here.
+ *    After waiting for anything else, such as a page, it may have no owner or the wrong one, which
+ *    affects only fairness.
  * 5. The subjects (end users) of a group share that group's turns in round-robin order. See
  *    subjects.ts.
  * 6. When a resumed task waits again, the current owner is cleared. Otherwise the work that runs

@@ -199,8 +199,8 @@ export class Retries {
     const { attempts, beganMs, options } = transaction;
     transaction.deadlineMs = timeLeftMs === undefined ? undefined : beganMs + timeLeftMs;
     if (attempts === undefined || sizeOf(attempts) === 1) return undefined;
-    // A transaction is idle while it waits here.
-    const waitMs = Math.min(timeLeftMs ?? DEADLINE_MS_DEFAULT, waitMsMax, options.timeoutMs / 2);
+    const idleMsMax = Math.min(options.timeoutMs / 2, DEADLINE_MS_DEFAULT); // it is idle while it waits
+    const waitMs = Math.min(timeLeftMs ?? Infinity, waitMsMax, idleMsMax);
     return this.#reserve(transaction, attempts, Math.max(0, waitMs));
   }
 
