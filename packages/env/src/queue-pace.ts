@@ -2,7 +2,7 @@
  * Bounds a queue of contending callers in time. Every such queue has one: the waits for a lock, the
  * retries that reserve a key, and a `ContentionQueue`.
  *
- *   unmeasured ──(one window)───▶ measured ──(refusals go on)──▶ overloaded
+ *   unmeasured ──(two windows)──▶ measured ──(refusals go on)──▶ overloaded
  *                                     ▲──(fewer callers arrive than are served)──┘
  *
  * 1. A caller is refused when it arrives, or never. Those that were admitted keep their order.
@@ -45,6 +45,8 @@ export class QueuePace {
   #window: { readonly startMs: number; arrived: number; served: number; refused: number };
   /** In callers per millisecond. */
   #rate = Infinity;
+  /** The rate of the first window, which is no estimate by itself: a stall may have caused the queue. */
+  #firstRate: number | undefined;
   #lastWaitMs = 0;
   #overloadScore = 0;
   #rateBeforeOverload = Infinity;
@@ -78,8 +80,10 @@ export class QueuePace {
     const { startMs, arrived, refused } = this.#window;
     if (served < WINDOW.servedCount || nowMs - startMs < WINDOW.ms) return;
     const previousRate = this.#rate;
-    const leastRate = previousRate === Infinity ? 0 : RATE_DECAY * previousRate;
-    this.#rate = Math.max(served / (nowMs - startMs), leastRate);
+    const windowRate = served / (nowMs - startMs);
+    if (this.#firstRate === undefined) this.#firstRate = windowRate;
+    else if (previousRate === Infinity) this.#rate = Math.max(windowRate, this.#firstRate);
+    else this.#rate = Math.max(windowRate, RATE_DECAY * previousRate);
     this.#window = { startMs: nowMs, arrived: 0, served: 0, refused: 0 };
     // Refusals take time too, so the rate of a window that has some would be too low here.
     if (this.#overloadScore === 0) this.#rateBeforeOverload = previousRate;

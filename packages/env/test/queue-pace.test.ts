@@ -102,3 +102,9 @@ test("a window with a stall does not lower the estimate of the rate", () => {
 
   expect(queue.arrive()).toBe(true);
 });
+
+test("a burst that has waited for one slow holder is not judged by that wait", () => {
+  const queue = new ModelQueue().run(100, 40_000, 0).run(2000, 0, 0).run(400, 5000, 5000);
+
+  expect(queue.refusedCount).toBe(0);
+});
