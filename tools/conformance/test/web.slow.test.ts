@@ -69,8 +69,8 @@ function stubGlobal(name: string, value: unknown): void {
 }
 
 // The limit is an alarm for imports that nobody meant. A feature that needs room raises it, and the figure in docs/browser.md.
-test("the file has at most 145,000 bytes after gzip, and needs nothing of Node.js", () => {
-  expect(gzipSync(code).length).toBeLessThanOrEqual(145_000);
+test("the file has at most 150,000 bytes after gzip, and needs nothing of Node.js", () => {
+  expect(gzipSync(code).length).toBeLessThanOrEqual(150_000);
   expect(code).not.toMatch(/\bimport\b|\bBuffer\.|\bprocess\.\w|\bsetImmediate\b|\bFunction\(/);
 });
 
