@@ -154,8 +154,11 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       context.onResume?.();
       return this.#local().execute(request, context);
     };
-    if (request.type === "stats") return this.#stats(local() as Promise<Answers["stats"]>);
-    if (isOfNode === true) return local();
+    if (isOfNode === true) {
+      if (answer.type === "batches") return local();
+      const result = Promise.try(local).catch(this.#rethrow);
+      return request.type === "stats" ? this.#stats(result as Promise<Answers["stats"]>) : result;
+    }
     if (answer.type === "batches") {
       const open = local as () => Batches<unknown>;
       return new ReplicatedBatches(this.#replica, freshnessOf(context.consistency), open);

@@ -49,3 +49,14 @@ test.each([
     );
   },
 );
+
+test("a checkpoint on a node whose store has closed fails with SHUTTING_DOWN", async () => {
+  const translateError = (error: unknown) => toClientError(error, undefined);
+  const replica = { condition: { isWithdrawn: false }, translateError };
+  const execute = () => Promise.reject(new KvsError("TXN_CLOSED", "closed", { outcome: "none" }));
+  const executor = new ReplicatedExecutor(replica as never, () => ({ execute }) as never);
+
+  await expect(executor.execute({ type: "checkpoint" }, {})).rejects.toMatchObject({
+    code: "SHUTTING_DOWN",
+  });
+});
