@@ -173,7 +173,7 @@ export const METRICS = {
     },
     {
       names: ["kvs_cluster_member_copy_ratio"],
-      help: "Progress of a copy.",
+      help: "Progress of a copy, or 1.",
       labels: ["member"],
     },
     {

@@ -143,9 +143,10 @@ function addMemberMetrics(registry: Metrics, status: () => ClusterStatus): void 
     ),
   );
   registry.gauges("kvs_cluster_member_copy_ratio", () =>
-    status().members.flatMap(({ name, copy }): Series[] =>
-      copy ? [[{ member: name }, copy.copiedBytes / (copy.totalBytes ?? Infinity)]] : [],
-    ),
+    status().members.flatMap(({ name, copy, isActive }): Series[] => {
+      if (copy === undefined) return isActive === undefined ? [] : [[{ member: name }, 1]];
+      return [[{ member: name }, copy.copiedBytes / (copy.totalBytes ?? Infinity)]];
+    }),
   );
   registry.gauges("kvs_cluster_member_lag_entries", () => {
     const { members, commitIndex } = status();
