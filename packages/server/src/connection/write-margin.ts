@@ -2,8 +2,6 @@
 const MARGIN = { share: 0.1, maxMs: 1000 } as const;
 /** The extra margin for a backlog: a quarter of a core fails this many writes in this time. */
 const BACKLOG_MARGIN = { requests: 512, ms: 400, maxShare: 0.4 } as const;
-/** A write needs this multiple of the backlog's average time, since some writes take much longer. */
-const ESTIMATE_FACTOR = 2;
 
 /**
  * Decides how long before its client's timeout a write stops, so that the client learns the outcome
@@ -38,7 +36,7 @@ export class WriteMargin {
     const baseMs = Math.min(timeoutMs * MARGIN.share, MARGIN.maxMs);
     const leftMs = arrivedMs + timeoutMs - baseMs - nowMs;
     const successesPerMs = this.#successCount / Math.max(1, nowMs - this.#backlogSinceMs);
-    if (successesPerMs * leftMs >= ESTIMATE_FACTOR * this.#peakCount) return baseMs;
+    if (successesPerMs * leftMs >= this.#peakCount) return baseMs;
     const backlogMs = Math.floor(this.#peakCount / BACKLOG_MARGIN.requests) * BACKLOG_MARGIN.ms;
     return baseMs + Math.min(timeoutMs * BACKLOG_MARGIN.maxShare, backlogMs);
   }
