@@ -8,14 +8,14 @@ const WORK_MS = 50;
 
 type Read = "get" | "getForUpdate";
 
-function withCrowd(
+async function withCrowd(
   body: (world: World, lines: string[]) => Promise<void>,
   options: WorldOptions = {},
 ) {
   const lines: string[] = [];
   const onTrace = ({ message }: { message: string }) => void lines.push(message);
   const knobs = { buggify: false, traceLevel: "warn", link: { delayMinMs: 0.1, delayMeanMs: 0 } };
-  return withServer({ ...options, knobs, onTrace } as WorldOptions, (world) => body(world, lines));
+  await withServer({ ...options, knobs, onTrace } as WorldOptions, (world) => body(world, lines));
 }
 
 /** @returns The number that the call has drawn, and its attempts. */

@@ -6,9 +6,11 @@ test("each of two connections with backlogs gets at least a quarter of the CPU t
   /** The database of each request that has begun. Each takes 0.1 ms of CPU time. */
   const begun: string[] = [];
   const authorize = ({ database }: { database: string }): boolean => begun.push(database) > 0;
+  let isSlowed = false;
   const change: WorldOptions["change"] = (_database, { clock }) => {
+    if (isSlowed) return;
+    isSlowed = true;
     const nowMs = clock.monotonicMs.bind(clock);
-    if (vi.isMockFunction(clock.monotonicMs)) return;
     vi.spyOn(clock, "monotonicMs").mockImplementation(() => nowMs() + begun.length / 10);
   };
   const gets = Array.from({ length: 400 }, (_, at) => [

@@ -69,7 +69,7 @@ test("a caller that stalls lets the next one begin, unless its turn is exclusive
 
     const starts = await Promise.all([use(5000), use(1000, true), use(10)]);
 
-    expect(starts.map((ms) => ms - starts[0]!)).toEqual([0, STALL_MS, STALL_MS + 1000]);
+    expect(starts.map((ms) => ms - starts[0])).toEqual([0, STALL_MS, STALL_MS + 1000]);
   }));
 
 test("an exclusive turn waits for the running turns, although the limit has room", () =>

@@ -1,5 +1,5 @@
 import { type Clock, sleep } from "@kvs/env";
-import { type HostedDatabase, type Transaction } from "@kvs/protocol";
+import { type DatabaseExecutor, type HostedDatabase, type Transaction } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { newStorage, withDatabase } from "../fixture.ts";
 
@@ -189,8 +189,9 @@ test("a write outside of the transaction that the body does not await follows th
 
 test("a transaction fails instead of waiting while 64 others of its connection pool wait", () =>
   withDatabase(newStorage(), async (db, { environment: { clock } }) => {
+    const { executor } = db as HostedDatabase & { executor: DatabaseExecutor };
     const lockIn = async (connectionPool: string) => {
-      const tx = await db.executor.begin({ connectionPool } as never);
+      const tx = await executor.begin({ connectionPool } as never);
       await tx.execute({ type: "getForUpdate", key: "hot" }, {});
       await tx.execute({ type: "rollback" }, {});
     };

@@ -161,7 +161,7 @@ async function increment(
       { $set: { group }, $inc: { count: 1 } },
       { upsert: true, returnDocument: "after" },
     );
-  return document!.count;
+  return document.count;
 }
 
 function feedOf(database: Database, { kind, group, index, token }: Reader): ChangeFeed<object> {
